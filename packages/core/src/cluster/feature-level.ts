@@ -9,7 +9,7 @@ import { FeatureLevelRaised } from "./events.ts";
 import type { ClusterRow } from "./state.ts";
 
 /** The level that this build reads, and that a new cluster starts with. */
-export const featureLevel = 2;
+export const featureLevel = 3;
 /** The lowest level of a cluster that this build can run. */
 export const featureLevelOldest = 1;
 
