@@ -5,16 +5,36 @@
 import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
 import * as SchemaIssue from "effect/SchemaIssue";
-import { reject, type Command, type CommandType, type Decide, type Rejection } from "./command.ts";
+import {
+  reject,
+  type Command,
+  type CommandType,
+  type Decide,
+  type DecideContext,
+  type Decision,
+  type Rejection,
+} from "./command.ts";
 import type { DomainEvent, Role } from "./event.ts";
-import { Version } from "./fields.ts";
+import { truncated, Version } from "./fields.ts";
 import type { EventType } from "./noun.ts";
+import type { World } from "./world.ts";
 
 type Fields = Readonly<Record<string, Schema.Codec<unknown, unknown>>>;
 type PayloadOf<F extends Fields> = Schema.Struct<F>["Type"];
 
 /** A command of this type as decide gets it: parsed, with no field that the Schema does not name. */
 export type CommandOf<F extends Fields> = Command & PayloadOf<F>;
+
+/** The event of a definition, or the discriminated union of the events of several. */
+export type EventOf<D extends { readonly Type: DomainEvent }> = D["Type"];
+
+type Condition = { readonly ifVersion?: number | undefined };
+type TypedCommand<F extends Fields, T extends string> = { readonly type: T; readonly id: string } & Condition & PayloadOf<F>;
+type TypedEvent<F extends Fields, T extends string> = {
+  readonly type: T;
+  readonly v: number;
+  readonly id: string;
+} & PayloadOf<F>;
 
 const strict = { errors: "all", onExcessProperty: "error" } as const;
 const describe = SchemaIssue.makeFormatterStandardSchemaV1();
@@ -32,40 +52,87 @@ export function faultsOf(issue: SchemaIssue.Issue): readonly string[] {
   return [...new Set(faults)];
 }
 
-/** `id` is the Schema of the thing's id, `fields` those of the rest besides type and ifVersion. */
-export function defineCommand<const F extends Fields>(o: {
-  readonly type: string;
-  readonly roles: readonly Role[];
-  readonly id: Schema.Codec<string, string>;
-  readonly fields: F;
-  readonly decide: Decide<CommandOf<F>>;
-}): CommandType {
-  const schema = Schema.Struct({ type: Schema.Literal(o.type), id: o.id, ifVersion: Schema.optional(Version), ...o.fields });
-  const decode = Schema.decodeUnknownResult(schema as Schema.Codec<Command, unknown>, strict);
-  const known = ["id", "ifVersion", ...Object.keys(o.fields)].join(", ");
-  const parse = (input: unknown): Command | Rejection => {
-    const result = decode(input);
-    if (Result.isSuccess(result)) return result.success;
-    const faults = faultsOf(result.failure.issue);
-    const more = faults.length > faultsMax ? `; and ${faults.length - faultsMax} more` : "";
-    return reject("invalid", `${o.type}: ${faults.slice(0, faultsMax).join("; ")}${more}`, `its fields are ${known}`);
-  };
-  return { type: o.type, roles: o.roles, parse, decide: o.decide as Decide<Command> };
+/** Thrown by a command's constructor. It carries the refusal that a member would have answered with. */
+export class InvalidCommand extends Error {
+  override readonly name = "InvalidCommand";
+  readonly rejection: Rejection;
+
+  constructor(rejection: Rejection) {
+    super(rejection.message);
+    this.rejection = rejection;
+  }
 }
 
-/** An event type that can also make its events: {@link of} sets the fields in one order, so that equal facts are equal bytes. */
-export interface DefinedEvent<F extends Fields> extends EventType {
-  of(id: string, payload: PayloadOf<F>): DomainEvent;
+interface CommandDeclaration<F extends Fields, T extends string> {
+  readonly type: T;
+  readonly roles: readonly Role[];
+  /** The Schema of the thing's id. */
+  readonly id: Schema.Codec<string, string>;
+  /** All others besides type and ifVersion. */
+  readonly fields: F;
+}
+
+/** The type, parser and constructor of one command. It knows no rule, so a client can import it alone. */
+export interface DefinedCommand<F extends Fields, T extends string = string> {
+  readonly type: T;
+  readonly roles: readonly Role[];
+  /** For `typeof DrainNode.Type` only: it has no value. */
+  readonly Type: TypedCommand<F, T>;
+  readonly parse: (input: unknown) => TypedCommand<F, T> | Rejection;
+  /** Truncates the fields declared as `diagnostic`, then runs the parser. Throws {@link InvalidCommand} on a fault. */
+  readonly of: (id: string, fields: PayloadOf<F> & Condition) => TypedCommand<F, T>;
+  /** The command with its rule, as a noun lists it. */
+  readonly decidedBy: (decide: (world: World, command: TypedCommand<F, T>, context: DecideContext) => Decision) => CommandType;
+}
+
+/** With `decide` it is short for `defineCommand(…).decidedBy(decide)`. */
+export function defineCommand<const F extends Fields>(
+  o: CommandDeclaration<F, string> & { readonly decide: Decide<CommandOf<F>> },
+): CommandType;
+export function defineCommand<const F extends Fields, const T extends string>(o: CommandDeclaration<F, T>): DefinedCommand<F, T>;
+export function defineCommand(
+  o: CommandDeclaration<Fields, string> & { readonly decide?: Decide<Command> },
+): CommandType | Omit<DefinedCommand<Fields>, "Type"> {
+  const { type, roles, fields } = o;
+  const schema = Schema.Struct({ type: Schema.Literal(type), id: o.id, ifVersion: Schema.optional(Version), ...fields });
+  const decode = Schema.decodeUnknownResult(schema as Schema.Codec<Command, unknown>, strict);
+  const known = ["id", "ifVersion", ...Object.keys(fields)].join(", ");
+  const refusal = (issue: SchemaIssue.Issue): Rejection => {
+    const faults = faultsOf(issue);
+    const more = faults.length > faultsMax ? `; and ${faults.length - faultsMax} more` : "";
+    return reject("invalid", `${type}: ${faults.slice(0, faultsMax).join("; ")}${more}`, `its fields are ${known}`);
+  };
+  const parse = (input: unknown): Command | Rejection => {
+    const result = decode(input);
+    return Result.isSuccess(result) ? result.success : refusal(result.failure.issue);
+  };
+  const of = (id: string, given: object): Command => {
+    const input: Record<string, unknown> = { type, id };
+    for (const [name, value] of Object.entries(given)) input[name] = truncated(fields[name], value);
+    const result = decode(input);
+    if (Result.isSuccess(result)) return result.success;
+    throw new InvalidCommand(refusal(result.failure.issue));
+  };
+  const decidedBy = (decide: Decide<Command>): CommandType => ({ type, roles, parse, decide });
+  return o.decide === undefined ? { type, roles, parse, of, decidedBy } : decidedBy(o.decide);
+}
+
+/** An event type that can also make its events: type, version and id come first, then the payload in the caller's order. */
+export interface DefinedEvent<F extends Fields, T extends string = string> extends EventType {
+  readonly type: T;
+  /** For `typeof NodeJoined.Type` and {@link EventOf} only: it has no value. */
+  readonly Type: TypedEvent<F, T>;
+  readonly of: (id: string, payload: PayloadOf<F>) => TypedEvent<F, T>;
 }
 
 /** `of` trusts decide; `parse` is for events from outside, and throws on any that is not exactly this. */
-export function defineEvent<const F extends Fields>(o: {
-  readonly type: string;
+export function defineEvent<const F extends Fields, const T extends string = string>(o: {
+  readonly type: T;
   readonly v: number;
   readonly level: number;
   readonly fields: F;
   readonly upcast?: EventType["upcast"];
-}): DefinedEvent<F> {
+}): DefinedEvent<F, T> {
   const { type, v, level } = o;
   const schema = Schema.Struct({ type: Schema.Literal(type), v: Schema.Literal(v), id: Schema.String, ...o.fields });
   const decode = Schema.decodeUnknownResult(schema as Schema.Codec<DomainEvent, unknown>, strict);
@@ -73,6 +140,7 @@ export function defineEvent<const F extends Fields>(o: {
     type,
     v,
     level,
+    Type: undefined as never,
     upcast: o.upcast ?? {},
     parse: (input) => {
       const result = decode(input);

@@ -41,6 +41,25 @@ export const text = (charsMax: number) => {
   return Schema.String.annotate({ expected }).check(Schema.isMaxLength(charsMax, { expected }));
 };
 
+const diagnosticLimits = new WeakMap<object, number>();
+
+/**
+ * Text that a program reports, such as an error message. The parser refuses more than `charsMax`, as for {@link text}, but a
+ * command's constructor truncates it, so that a long message cannot keep a failure from being recorded. For required top-level fields.
+ */
+export function diagnostic(charsMax: number) {
+  const field = text(charsMax);
+  diagnosticLimits.set(field, charsMax);
+  return field;
+}
+
+/** The value cut to the limit of a {@link diagnostic} field, never within a surrogate pair. Any other value as it is. */
+export function truncated(field: object | undefined, value: unknown): unknown {
+  const charsMax = field === undefined ? undefined : diagnosticLimits.get(field);
+  if (charsMax === undefined || typeof value !== "string" || value.length <= charsMax) return value;
+  return value.slice(0, charsMax).replace(/[\uD800-\uDBFF]$/, "");
+}
+
 /** Lower-case hex of `min` to `max` digits. */
 export const hex = (min: number, max: number) =>
   word({ pattern: new RegExp(`^[0-9a-f]{${min},${max}}$`), expected: `${min === max ? min : `${min} to ${max}`} hex digits` });

@@ -55,3 +55,18 @@ export interface Noun<R = unknown> {
   /** Without it the noun's things are in no backup. */
   readonly backup?: BackupFacet<R>;
 }
+
+/** A noun as its folder declares it: `evolve` and `expand` take the union of its own events. */
+interface NounDeclaration<R, D extends TypedEventType> extends Omit<Noun<R>, "events" | "evolve" | "expand"> {
+  readonly events: readonly D[];
+  readonly evolve: (row: R | undefined, event: NoInfer<D>["Type"], context: EventContext) => R | undefined;
+  readonly expand?: (event: NoInfer<D>["Type"], world: World) => Iterable<DomainEvent>;
+}
+type TypedEventType = EventType & { readonly Type: DomainEvent };
+
+/**
+ * Checks that table, events, `evolve` and backup agree in their types, and gives what the registry takes. The cast is safe because
+ * the store hands a noun only its own rows and events.
+ */
+export const defineNoun = <R, D extends TypedEventType>(noun: NounDeclaration<R, D>): Noun<R> & Noun =>
+  noun as unknown as Noun<R> & Noun;
