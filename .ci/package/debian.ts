@@ -17,7 +17,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { moduleFiles } from "../../packages/node/src/release/modules.ts";
-import { daemonNodeOptions } from "../../packages/node/src/daemon/node-options.ts";
+import { daemonNodeOptions } from "../../packages/node/src/process/node-options.ts";
 import { listContents } from "./contents.ts";
 import { daemonPage, commandPage } from "./man.ts";
 import { thirdPartyNotices } from "./notices.ts";

@@ -11,7 +11,7 @@ import type { Daemon } from "@aether/cloud/local/instance";
 import type { CloudProvider, InstanceSpec } from "@aether/cloud/provider";
 import { withoutUnsetKeys } from "@aether/core/config/backup-settings";
 import { parseAddress } from "@aether/core/kernel/address";
-import { daemonNodeOptions } from "@aether/node/daemon/node-options";
+import { daemonNodeOptions } from "@aether/node/process/node-options";
 import { deriveCa } from "@aether/node/identity/cluster-ca";
 import { edgeIssuer } from "@aether/node/identity/edge-issuer";
 import { readJournal, type Journal, type JournalNode } from "../bootstrap/journal.ts";

@@ -1,7 +1,7 @@
 /** `aether node logs [NODE]`: the daemons' own logs, from each daemon over the API, or from its file on this computer when it does not answer. */
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { LogLine } from "@aether/node/daemon/log-tail";
+import type { LogLine } from "@aether/node/process/log-tail";
 import { firstReleaseId } from "@aether/core/upgrade/versions";
 import { viewCluster, type MemberView } from "../cluster/members.ts";
 import { connect, type Connection } from "../context/connection.ts";

@@ -4,7 +4,7 @@ import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } 
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { awaitEnd, isAlive, signalProcess } from "@aether/cloud/local/process-table";
-import { daemonNodeOptions } from "@aether/node/daemon/node-options";
+import { daemonNodeOptions } from "@aether/node/process/node-options";
 import { deriveCa } from "@aether/node/identity/cluster-ca";
 import { openLog } from "@aether/store/log/open";
 import type { BackupsAnswer, EntryAnswer, MemberAnswer, NodesAnswer, SettingsAnswer, SettingWritten } from "../context/api.ts";

@@ -5,7 +5,7 @@ import { join, resolve } from "node:path";
 import { zstdDecompressSync } from "node:zlib";
 import { featureLevel } from "@aether/core/cluster/feature-level";
 import type { Release } from "@aether/core/upgrade/release";
-import { version as ownVersion } from "@aether/node/daemon/version";
+import { version as ownVersion } from "@aether/node/process/version";
 import { buildOf } from "@aether/node/release/archive";
 import { bundleFiles, releaseOf } from "../cloud/bundle-files.ts";
 import { writeTarball } from "../cloud/tarball.ts";

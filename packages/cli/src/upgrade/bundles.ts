@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import type { Release } from "@aether/core/upgrade/release";
 import { releaseIdPattern } from "@aether/core/upgrade/versions";
-import { version as ownVersion } from "@aether/node/daemon/version";
+import { version as ownVersion } from "@aether/node/process/version";
 import { bundleBytesMax, sha256Of, unpack } from "@aether/node/release/archive";
 import { releaseOf } from "../cloud/bundle-files.ts";
 import { makeBundle, ownBundleParts } from "../cloud/bundle.ts";

@@ -8,7 +8,7 @@ import type { Identity } from "@aether/core/kernel/event";
 import { memberOf, operator, readyCluster, type RulesBench } from "@aether/core/testing/rules-bench";
 import type { Answer, EventStore } from "@aether/store/types";
 import { afterAll, describe, expect, it } from "vitest";
-import { makeLog } from "../daemon/log.ts";
+import { makeLog } from "../process/log.ts";
 import { BackupKeeper, settlingMs, type CommitWriter } from "./keeper.ts";
 import { mirror, type MirrorSource } from "./mirror.ts";
 import { RepositoryHome } from "./repository-home.ts";

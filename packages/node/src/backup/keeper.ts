@@ -10,7 +10,7 @@ import type { Command } from "@aether/core/kernel/command";
 import type { BackupMade } from "@aether/store/backup/types";
 import { ObjectDamaged } from "@aether/store/git/object";
 import type { Answer, EventStore } from "@aether/store/types";
-import type { Log } from "../daemon/log.ts";
+import type { Log } from "../process/log.ts";
 import { backupFault } from "./fault.ts";
 import { mirror, type MirrorSource } from "./mirror.ts";
 import { holdersOf, settleLine, type PeerCopy } from "./copies.ts";

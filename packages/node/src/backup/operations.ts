@@ -7,7 +7,7 @@ import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { BackupReader } from "@aether/store/backup/backup-reader";
 import { ObjectDamaged, type Oid } from "@aether/store/git/object";
 import { NoSuchCommit } from "@aether/store/git/repository";
-import { readPoint, submitCommand, type Asked, type OperationDeps, type Written } from "../server/operations.ts";
+import { readPoint, submitCommand, type Asked, type OperationDeps, type Written } from "../gateway/operations.ts";
 import { checkAudit } from "./audit-check.ts";
 import type { Behind } from "./catch-up.ts";
 import { backupFault } from "./fault.ts";

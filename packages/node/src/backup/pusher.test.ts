@@ -3,7 +3,7 @@ import { memberOf, readyCluster } from "@aether/core/testing/rules-bench";
 import type { Pushed } from "@aether/store/git/remote";
 import type { EventStore } from "@aether/store/types";
 import { describe, expect, it } from "vitest";
-import { makeLog } from "../daemon/log.ts";
+import { makeLog } from "../process/log.ts";
 import { Pusher, pushFault } from "./pusher.ts";
 
 const commit = (digit: string): string => digit.repeat(40);

@@ -6,7 +6,7 @@ import type { Command } from "@aether/core/kernel/command";
 import type { Pushed, PushOptions } from "@aether/store/git/remote";
 import { Untrusted } from "@aether/store/git/remote-faults";
 import type { Answer, EventStore } from "@aether/store/types";
-import type { Log } from "../daemon/log.ts";
+import type { Log } from "../process/log.ts";
 import { backupFault, type BackupFaultText, shortened } from "./fault.ts";
 import { BackOff } from "./schedule.ts";
 

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { reject } from "@aether/core/kernel/command";
 import { orMissing } from "@aether/store/log/folder";
-import { sendProblem } from "../server/problem.ts";
+import { sendProblem } from "../http/problem.ts";
 import { backupFault } from "./fault.ts";
 import { packName, packsFolder, type RepositoryHome } from "./repository-home.ts";
 

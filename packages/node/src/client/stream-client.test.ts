@@ -9,8 +9,8 @@ import { WebSocketServer, type WebSocket } from "ws";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";
 import { guardServer, identityOf } from "../identity/guard.ts";
 import { clientTls, serverTls, type ClientTlsOptions, type TlsMaterial } from "../identity/tls.ts";
-import type { Gateway } from "../server/gateway.ts";
-import { openStreamSession } from "../server/stream-session.ts";
+import type { Gateway } from "../gateway/gateway.ts";
+import { openStreamSession } from "../gateway/stream-session.ts";
 import {
   openStreamClient,
   type StreamAnswer,

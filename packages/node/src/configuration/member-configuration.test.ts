@@ -5,7 +5,7 @@ import { parseClusterFile, redactConfiguration } from "@aether/core/config/clust
 import { parseNodeFile, type NodeFile } from "@aether/core/config/node-file";
 import { clusterId, readyCluster, type RulesBench } from "@aether/core/testing/rules-bench";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { makeLog } from "../daemon/log.ts";
+import { makeLog } from "../process/log.ts";
 import { MemberConfiguration } from "./member-configuration.ts";
 
 const configuration = (text: string): unknown => {

@@ -11,7 +11,7 @@ import type { NodeFile } from "@aether/core/config/node-file";
 import type { RaftTiming } from "@aether/core/config/raft-timing";
 import { theCluster } from "@aether/core/cluster/state";
 import type { World } from "@aether/core/kernel/world";
-import type { Log } from "../daemon/log.ts";
+import type { Log } from "../process/log.ts";
 import { writeDurably } from "../member/durable-file.ts";
 import { rewriteNodeFile } from "./node-file-text.ts";
 

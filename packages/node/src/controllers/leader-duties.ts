@@ -12,7 +12,7 @@ import { upgradeOf } from "@aether/core/upgrade/state";
 import { settledDayMs } from "@aether/core/upgrade/versions";
 import type { NodeId } from "@aether/raft/types";
 import type { Answer } from "@aether/store/types";
-import type { Log } from "../daemon/log.ts";
+import type { Log } from "../process/log.ts";
 import type { ClusterClock } from "../member/cluster-clock.ts";
 import type { RunningMember } from "../member/member.ts";
 import { settledLevel, type LevelNotes } from "../member/levels.ts";

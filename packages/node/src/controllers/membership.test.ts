@@ -4,7 +4,7 @@ import { makePlainWorld } from "@aether/core/kernel/plain-world";
 import { registry } from "@aether/core/registry";
 import { ChangeRefused } from "@aether/raft/errors";
 import type { Change, CoreStatus, Progress, RaftNode } from "@aether/raft/types";
-import { makeLog } from "../daemon/log.ts";
+import { makeLog } from "../process/log.ts";
 import { factsOf, makeMembershipKeeper } from "./membership.ts";
 
 const progress = (match: number, learner = false): Progress => ({

@@ -11,7 +11,7 @@ import {
 } from "@aether/core/node/controller";
 import type { CoreStatus, NodeId, RaftNode } from "@aether/raft/types";
 import type { Answer } from "@aether/store/types";
-import type { Log } from "../daemon/log.ts";
+import type { Log } from "../process/log.ts";
 
 export interface MembershipKeeperOptions {
   readonly node: string;

@@ -3,9 +3,9 @@
  * members that come later find it by its row.
  */
 import { randomUUID } from "node:crypto";
-import type { Log } from "../daemon/log.ts";
+import type { Log } from "../process/log.ts";
 import type { PeerNotes } from "../member/peer-notes.ts";
-import type { Gateway } from "../server/gateway.ts";
+import type { Gateway } from "../gateway/gateway.ts";
 
 export interface OwnAddressOptions {
   readonly node: string;

@@ -4,8 +4,8 @@
  */
 import { randomUUID } from "node:crypto";
 import type { Submission } from "@aether/store/types";
-import type { Gateway } from "../server/gateway.ts";
-import type { Refusal, RefusalLedger } from "../server/refusals.ts";
+import type { Gateway } from "../gateway/gateway.ts";
+import type { Refusal, RefusalLedger } from "../gateway/refusals.ts";
 
 export const recordMs = 2_000;
 const settleMs = 10_000;

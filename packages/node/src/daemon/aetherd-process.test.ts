@@ -5,10 +5,10 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { parseNodeFile } from "@aether/core/config/node-file";
 import { deriveCa } from "../identity/cluster-ca.ts";
 import { freePort } from "../testing/cluster-harness.ts";
-import { LogTail } from "./log-tail.ts";
+import { LogTail } from "../process/log-tail.ts";
 import { prepareAetherd, type Aetherd } from "./aetherd-process.ts";
-import { exitCodes, type ExitCode } from "./exit-codes.ts";
-import { makeLog } from "./log.ts";
+import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
+import { makeLog } from "../process/log.ts";
 import { memberAnswer, ownNotes } from "./own-notes.ts";
 
 const cluster = { id: "00112233445566778899aabbccddeeff", name: "test" };

@@ -1,6 +1,6 @@
 /**
  * The life of one daemon: it opens its folder or waits for one, has others vouch for it, runs a member, and ends. What it
- * is doing at any time is its phase; the HTTPS face is open from the first moment to the last.
+ * is doing at any time is its phase; the HTTPS server is open from the first moment to the last.
  */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -26,22 +26,22 @@ import { readSeats, type Seat } from "../member/seats.ts";
 import { awaitVouchers } from "../member/vouching.ts";
 import { followCluster } from "../release/follow.ts";
 import { MemberReleases } from "../release/member-releases.ts";
-import { makeRefusalLedger, type RefusalLedger } from "../server/refusals.ts";
+import { makeRefusalLedger, type RefusalLedger } from "../gateway/refusals.ts";
 import { levelFeature } from "../transport/handshake.ts";
 import { makePeerTransport, type PeerTransport } from "../transport/peer-transport.ts";
-import { makeAddressBook, routeVia, type AddressBook } from "./address-book.ts";
+import { makeAddressBook, routeVia, type AddressBook } from "../member/address-book.ts";
 import { judgeBootstrap, judgeWitnesses, type BootstrapRequest } from "./bootstrap.ts";
-import { exitCodes, type ExitCode } from "./exit-codes.ts";
+import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
 import { reportFatal } from "./fatal-report.ts";
 import { formatAsFirst, formatAsJoiner, openFolder, retiredFolders, type FolderFound } from "./folder.ts";
-import type { LogTail } from "./log-tail.ts";
-import type { Log } from "./log.ts";
+import type { LogTail } from "../process/log-tail.ts";
+import type { Log } from "../process/log.ts";
 import { makePeerLog } from "./peer-log.ts";
 import type { Phase } from "./phase.ts";
-import { clusterRow, standingOf } from "./rows.ts";
+import { clusterRow, standingOf } from "../member/rows.ts";
 import { startServices } from "./services.ts";
 import { askToBeTakenIn } from "./take-in.ts";
-import { version } from "./version.ts";
+import { version } from "../process/version.ts";
 
 type Usable = Extract<FolderFound, { v: "usable" }>;
 
@@ -138,7 +138,7 @@ export class Aetherd {
     return this.#phase;
   }
 
-  /** Lives until something ends it. Call once, after the face is open. Rejects when the folder cannot be used at all. */
+  /** Lives until something ends it. Call once, after the server is open. Rejects when the folder cannot be used at all. */
   async live(): Promise<void> {
     const { dataDir, cluster, node } = this.configuration;
     while (this.#ending === null) {

@@ -8,10 +8,10 @@ import { ReleaseFolder, type Selection, type Trial } from "../release/folder.ts"
 import { become, commandLineOf, ownCommandLine, ownProgram } from "../release/program.ts";
 import { TrialJudge } from "../release/trial-judge.ts";
 import { endWithSupervisor, isOnTrial } from "../release/trial-process.ts";
-import { routeVia } from "./address-book.ts";
+import { routeVia } from "../member/address-book.ts";
 import { configurationOf, dataDirOf, type Text } from "./configuration.ts";
-import { exitCodes, type ExitCode } from "./exit-codes.ts";
-import { standardLog } from "./log.ts";
+import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
+import { standardLog } from "../process/log.ts";
 
 export interface NotLaunched {
   readonly code: ExitCode;

@@ -1,11 +1,11 @@
 /** From the command line to a running daemon and its exit code. */
 import { ownProgram } from "../release/program.ts";
 import { configurationOf, findText } from "./configuration.ts";
-import { exitCodes, type ExitCode } from "./exit-codes.ts";
+import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
 import { readFailpoints } from "./failpoints.ts";
 import { launch } from "./launch.ts";
 import { explainMissingModule } from "./missing-module.ts";
-import { version } from "./version.ts";
+import { version } from "../process/version.ts";
 
 const usage = `aetherd: the daemon of an Aether node
 

@@ -7,9 +7,9 @@ import type { Floor, Floors } from "../member/floors.ts";
 import { floorsOfLeader } from "../member/floors.ts";
 import type { PeerNotes } from "../member/peer-notes.ts";
 import type { Aetherd } from "./aetherd-process.ts";
-import { processUsage } from "./process-usage.ts";
-import { clusterRow, nodeRows } from "./rows.ts";
-import { version } from "./version.ts";
+import { processUsage } from "../process/usage.ts";
+import { clusterRow, nodeRows } from "../member/rows.ts";
+import { version } from "../process/version.ts";
 
 export interface LeaderSeen {
   readonly node: string;

@@ -1,19 +1,19 @@
-/** A configured daemon as a process: its face, its signals, its end. */
+/** A configured daemon as a process: its server, its signals, its end. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Redacted } from "effect/Redacted";
 import type { NodeFile } from "@aether/core/config/node-file";
 import { failpoints } from "@aether/core/kernel/failpoint";
 import type { TlsMaterial } from "../identity/tls.ts";
-import { openFace } from "../server/face.ts";
+import { serveRoutes } from "./listen.ts";
 import { prepareAetherd, type Aetherd } from "./aetherd-process.ts";
-import { exitCodes, type ExitCode } from "./exit-codes.ts";
+import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
 import { reportFatal } from "./fatal-report.ts";
 import { makeFailpoints, type FailpointPlan } from "./failpoints.ts";
 import { startAgain } from "./launch.ts";
-import { LogTail } from "./log-tail.ts";
-import { standardLog, type Log } from "./log.ts";
+import { LogTail } from "../process/log-tail.ts";
+import { standardLog, type Log } from "../process/log.ts";
 import { watchStalls } from "./stalls.ts";
-import { version } from "./version.ts";
+import { version } from "../process/version.ts";
 
 /** A stall longer than this is worth a line: heartbeats were late. */
 const stallLogMs = 200;
@@ -62,20 +62,20 @@ async function run(daemon: Aetherd, log: Log): Promise<ExitCode> {
       log.warn("stall", { ms });
     },
   );
-  const face = await openFace(daemon).catch((error: Error) => error);
-  if (face instanceof Error) {
+  const server = await serveRoutes(daemon).catch((error: Error) => error);
+  if (server instanceof Error) {
     log.error("fatal", {
-      message: `cannot listen on ${daemon.configuration.listen.host}:${daemon.configuration.listen.port}: ${face.message}`,
+      message: `cannot listen on ${daemon.configuration.listen.host}:${daemon.configuration.listen.port}: ${server.message}`,
     });
     return exitCodes.inUse;
   }
-  log.info("listening", { address: daemon.configuration.advertise, port: face.port });
+  log.info("listening", { address: daemon.configuration.advertise, port: server.port });
   daemon.live().catch((error: Error) => {
     if (error.name !== "FolderBusy") daemon.fatal(error);
     void daemon.end(exitCodes.inUse, error.message);
   });
   const { code, why } = await daemon.ended;
-  await Promise.race([face.close(), sleep(endingMs)]);
+  await Promise.race([server.close(), sleep(endingMs)]);
   stalls.stop();
   log.info("ended", { code, why });
   if (code === exitCodes.restart) await startAgain(daemon.configuration.dataDir);

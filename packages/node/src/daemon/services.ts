@@ -17,14 +17,14 @@ import { startPeerRounds } from "../controllers/peer-rounds.ts";
 import { startRefusalRecorder } from "../controllers/refusal-recorder.ts";
 import type { RunningMember } from "../member/member.ts";
 import { gatherNotes, type PeerNotes } from "../member/peer-notes.ts";
-import { makeGateway, type Gateway } from "../server/gateway.ts";
-import { makeLeaderLink } from "../server/leader-link.ts";
-import type { StreamDeps } from "../server/stream-session.ts";
+import { makeGateway, type Gateway } from "../gateway/gateway.ts";
+import { makeLeaderLink } from "../gateway/leader-link.ts";
+import type { StreamDeps } from "../gateway/stream-session.ts";
 import type { Aetherd } from "./aetherd-process.ts";
-import { exitCodes } from "./exit-codes.ts";
-import { clusterRow, nodeRows } from "./rows.ts";
+import { exitCodes } from "../process/exit-codes.ts";
+import { clusterRow, nodeRows } from "../member/rows.ts";
 import { leaderOf } from "./own-notes.ts";
-import { version } from "./version.ts";
+import { version } from "../process/version.ts";
 
 export interface Services {
   readonly member: RunningMember<PeerTransport>;

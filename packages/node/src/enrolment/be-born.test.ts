@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { make as redact } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { exitCodes } from "../daemon/exit-codes.ts";
+import { exitCodes } from "../process/exit-codes.ts";
 import { freePort } from "../testing/cluster-harness.ts";
 import { randomLoopback } from "../testing/loopback.ts";
 import { beBorn } from "./be-born.ts";

@@ -1,8 +1,8 @@
 /** `aetherd --birth FILE`: a machine that is to become a node. Waits for its maker once; from then on it is the node's daemon. */
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { exitCodes, type ExitCode } from "../daemon/exit-codes.ts";
-import { standardLog } from "../daemon/log.ts";
+import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
+import { standardLog } from "../process/log.ts";
 import { readIfThere } from "../member/durable-file.ts";
 import { parseBirth } from "./birth-file.ts";
 import { fileNames } from "./gift.ts";

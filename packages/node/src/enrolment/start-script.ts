@@ -1,5 +1,5 @@
 /** What runs on a new machine before aetherd does: a script of POSIX sh and a unit of systemd. */
-import { finalExitCodes } from "../daemon/exit-codes.ts";
+import { finalExitCodes } from "../process/exit-codes.ts";
 
 /** From where the machine gets Node and aetherd: the URL, and the SHA-256 of the file as 64 hex digits. */
 export interface Bundle {

@@ -4,7 +4,7 @@
  */
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
-import { daemonNodeOptions } from "../daemon/node-options.ts";
+import { daemonNodeOptions } from "../process/node-options.ts";
 import { birthText, type Birth } from "./birth-file.ts";
 import { paths, startScript, unit, type Bundle } from "./start-script.ts";
 

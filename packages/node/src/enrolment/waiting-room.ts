@@ -8,7 +8,7 @@ import { createServer, type Server } from "node:https";
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Log } from "../daemon/log.ts";
+import type { Log } from "../process/log.ts";
 import { makeOwnKey, type OwnKey } from "../identity/self-signed.ts";
 import { writeDurably } from "../member/durable-file.ts";
 import { keyFingerprint, type Birth } from "./birth-file.ts";

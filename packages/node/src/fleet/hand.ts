@@ -9,7 +9,7 @@ import type { Command } from "@aether/core/kernel/command";
 import type { InstanceSpec } from "@aether/cloud/provider";
 import type { Answer, EventStore } from "@aether/store/types";
 import { BackOff } from "../backup/schedule.ts";
-import type { Log } from "../daemon/log.ts";
+import type { Log } from "../process/log.ts";
 import type { Outcome, TroubleText } from "./calls.ts";
 
 /** A duty of the hand beside the machines of single nodes, made one at a time. */

@@ -8,7 +8,7 @@ import { clusterId, firstMembers, memberOf, RulesBench } from "@aether/core/test
 import type { Answer, EventStore } from "@aether/store/types";
 import { afterAll, describe, expect, it } from "vitest";
 import { MemberConfiguration } from "../configuration/member-configuration.ts";
-import { makeLog } from "../daemon/log.ts";
+import { makeLog } from "../process/log.ts";
 import { makeCloudHand } from "./cloud-hand.ts";
 import { startFleet, type FleetParts } from "./service.ts";
 

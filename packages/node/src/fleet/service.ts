@@ -7,9 +7,9 @@ import type { Command } from "@aether/core/kernel/command";
 import type { Answer, EventStore } from "@aether/store/types";
 import { isCloud } from "@aether/core/kernel/grammar";
 import type { MemberConfiguration } from "../configuration/member-configuration.ts";
-import type { Log } from "../daemon/log.ts";
-import { clusterRow } from "../daemon/rows.ts";
-import type { Gateway } from "../server/gateway.ts";
+import type { Log } from "../process/log.ts";
+import { clusterRow } from "../member/rows.ts";
+import type { Gateway } from "../gateway/gateway.ts";
 import type { CloudHand } from "./cloud-hand.ts";
 
 export interface FleetParts {

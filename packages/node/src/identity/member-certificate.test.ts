@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TLSSocket } from "node:tls";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { openFrontDoor } from "../server/front-door.ts";
+import { openHttpsServer } from "../server/https-server.ts";
 import { deriveCa } from "./cluster-ca.ts";
 import { MemberCertificate } from "./member-certificate.ts";
 import { reissue } from "./reissue.ts";
@@ -73,7 +73,7 @@ describe("a member's certificate", () => {
   it("is shown by a server and an agent that were made before it was renewed", async () => {
     const { own } = await memberOfAge(31);
     const agent = tlsAgent(clientTls(own, { clusterId: cluster.id }), 1);
-    const door = await openFrontDoor({
+    const door = await openHttpsServer({
       host: "127.0.0.1",
       port: 0,
       tls: own,

@@ -10,9 +10,9 @@ import type { Answer, Submission } from "@aether/store/types";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";
 import { identityOf } from "../identity/guard.ts";
 import { clientTls } from "../identity/tls.ts";
-import { openFrontDoor, type FrontDoor } from "../server/front-door.ts";
-import { makeGateway, type Gateway } from "../server/gateway.ts";
-import { makeLeaderLink } from "../server/leader-link.ts";
+import { openHttpsServer, type HttpsServer } from "../server/https-server.ts";
+import { makeGateway, type Gateway } from "../gateway/gateway.ts";
+import { makeLeaderLink } from "../gateway/leader-link.ts";
 import { makeUpgrades } from "../server/upgrades.ts";
 import { freePort } from "../testing/cluster-harness.ts";
 import { makePeerTransport, type PeerTransport } from "../transport/peer-transport.ts";
@@ -44,7 +44,7 @@ interface Node {
   readonly member: number;
   readonly running: RunningMember;
   readonly gateway: Gateway;
-  readonly door: FrontDoor;
+  readonly door: HttpsServer;
   stop(): Promise<void>;
 }
 
@@ -96,7 +96,7 @@ describe("members composed from log, store, driver and transport", () => {
     const gateway = makeGateway({ store: started.store, link, now: () => performance.now(), random: Math.random });
     const upgrades = makeUpgrades();
     const deps = { node: `n${member}`, store: started.store, gateway, registry, leader: () => null, onDenied: () => undefined };
-    const door = await openFrontDoor({
+    const door = await openHttpsServer({
       host: "127.0.0.1",
       port: ports[member - 1] ?? 0,
       tls,

@@ -4,8 +4,8 @@ import type { BackupRow } from "@aether/core/backup-job/state";
 import type { NodeRow } from "@aether/core/node/state";
 import type { EventStore } from "@aether/store/types";
 import type { Aetherd } from "../daemon/aetherd-process.ts";
-import { clusterRow } from "../daemon/rows.ts";
-import { version } from "../daemon/version.ts";
+import { clusterRow } from "../member/rows.ts";
+import { version } from "../process/version.ts";
 import type { RunningMember } from "../member/member.ts";
 import type { Labels, Metric } from "./text-format.ts";
 

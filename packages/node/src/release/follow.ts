@@ -4,7 +4,7 @@ import { pipeline } from "node:stream/promises";
 import type { Release } from "@aether/core/upgrade/release";
 import { compareVersions, levelFault } from "@aether/core/upgrade/versions";
 import { openHttpClient } from "../client/http-client.ts";
-import type { Log } from "../daemon/log.ts";
+import type { Log } from "../process/log.ts";
 import type { ClientTlsOptions } from "../identity/tls.ts";
 import type { PeerNotes } from "../member/peer-notes.ts";
 import { nothingSelected, type ReleaseFolder } from "./folder.ts";

@@ -1,8 +1,8 @@
 /** The manifest of a release that is made of this version's code. */
 import { featureLevel, featureLevelOldest } from "@aether/core/cluster/feature-level";
 import type { Release } from "@aether/core/upgrade/release";
-import { daemonNodeOptions } from "../daemon/node-options.ts";
-import { version } from "../daemon/version.ts";
+import { daemonNodeOptions } from "../process/node-options.ts";
+import { version } from "../process/version.ts";
 import { buildOf } from "./archive.ts";
 
 export const ownPlatform = `${process.platform}-${process.arch}`;

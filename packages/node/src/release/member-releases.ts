@@ -3,7 +3,7 @@ import { rm } from "node:fs/promises";
 import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { MemberRelease, Release } from "@aether/core/upgrade/release";
 import { levelFault } from "@aether/core/upgrade/versions";
-import type { Log } from "../daemon/log.ts";
+import type { Log } from "../process/log.ts";
 import type { PeerNotes } from "../member/peer-notes.ts";
 import { sha256Of } from "./archive.ts";
 import { nothingSelected, ReleaseFolder, type Selection, type Trial } from "./folder.ts";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { firstRelease } from "@aether/core/upgrade/versions";
-import { makeLog } from "../daemon/log.ts";
+import { makeLog } from "../process/log.ts";
 import type { PeerNotes } from "../member/peer-notes.ts";
 import { releaseOfMost } from "./follow.ts";
 import { judgeActivation, MemberReleases } from "./member-releases.ts";

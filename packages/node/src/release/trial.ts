@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ownProcess } from "@aether/cloud/local/process-table";
 import { setAside } from "@aether/store/events/open";
 import { orMissing } from "@aether/store/log/folder";
-import type { Log } from "../daemon/log.ts";
+import type { Log } from "../process/log.ts";
 import type { ReleaseFolder, Selection, Trial } from "./folder.ts";
 import { commandLineOf } from "./program.ts";
 import type { TrialJudge, Verdict } from "./trial-judge.ts";

@@ -15,7 +15,7 @@ import * as Layer from "effect/Layer";
 import type { Aetherd } from "../daemon/aetherd-process.ts";
 import { memberAnswer } from "../daemon/own-notes.ts";
 import { notRunning } from "./not-running.ts";
-import { readCluster, readOne, showRow, submitCommand, type OperationDeps, type Written } from "./operations.ts";
+import { readCluster, readOne, showRow, submitCommand, type OperationDeps, type Written } from "../gateway/operations.ts";
 import type { BackupDeps } from "../backup/operations.ts";
 import { backupsGroup } from "./backup-handlers.ts";
 import { upgradesGroup } from "./upgrade-handlers.ts";

@@ -15,8 +15,8 @@ import * as Layer from "effect/Layer";
 import * as Scope from "effect/Scope";
 import type { Aetherd } from "../daemon/aetherd-process.ts";
 import { apiLayers } from "./api-handlers.ts";
-import type { Call } from "./front-door.ts";
-import { sendProblem } from "./problem.ts";
+import type { Call } from "./https-server.ts";
+import { sendProblem } from "../http/problem.ts";
 
 export interface ApiServer {
   handle(req: IncomingMessage, res: ServerResponse, call: Call): void;

@@ -7,7 +7,7 @@ import { createGzip } from "node:zlib";
 import { reject } from "@aether/core/kernel/command";
 import { bundlePartBytesMax } from "@aether/core/upgrade/versions";
 import type { MemberReleases } from "../release/member-releases.ts";
-import { sendProblem } from "./problem.ts";
+import { sendProblem } from "../http/problem.ts";
 
 /** PUT /v1/member/bundle. Never rejects. */
 export async function receiveBundle(

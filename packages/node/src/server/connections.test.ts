@@ -5,7 +5,7 @@ import type { Role } from "@aether/core/kernel/event";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";
 import { clientTls } from "../identity/tls.ts";
 import { Connections } from "./connections.ts";
-import { openFrontDoor, type FrontDoor } from "./front-door.ts";
+import { openHttpsServer, type HttpsServer } from "./https-server.ts";
 
 const clusterId = "00112233445566778899aabbccddeeff";
 /** Of 100 files 60 are other things', 16 are kept free, and 12 are for members: 12 are left for clients. */
@@ -14,7 +14,7 @@ const clientsMax = 12;
 
 describe("connections when files run out", () => {
   let ca: ClusterCa;
-  let door: FrontDoor;
+  let door: HttpsServer;
   const agents: Agent[] = [];
   const raw: Socket[] = [];
   const told: object[] = [];
@@ -53,7 +53,7 @@ describe("connections when files run out", () => {
       socket.once("close", () => open.delete(socket));
       arrived(socket);
     };
-    door = await openFrontDoor({
+    door = await openHttpsServer({
       host: "127.0.0.1",
       port: 0,
       tls,

@@ -4,8 +4,8 @@ import type { Rejection } from "@aether/core/kernel/command";
 import type * as Effect from "effect/Effect";
 import type { HttpServerRequest } from "effect/http/HttpServerRequest";
 import type { BackupDeps } from "../backup/operations.ts";
-import type { Call } from "./front-door.ts";
-import type { Asked } from "./operations.ts";
+import type { Call } from "./https-server.ts";
+import type { Asked } from "../gateway/operations.ts";
 
 /** What the door knows of a request that HttpApi does not: who asks. */
 export type CallOf = (request: HttpServerRequest) => Call;

@@ -6,7 +6,7 @@ import type { InstanceRow } from "@aether/core/instance/state";
 import type { Rejection } from "@aether/core/kernel/command";
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder";
 import type { Running } from "./handler-parts.ts";
-import { readPoint, type Consistency, type OperationDeps } from "./operations.ts";
+import { readPoint, type Consistency, type OperationDeps } from "../gateway/operations.ts";
 
 export const instancesGroup = (running: Running) =>
   HttpApiBuilder.group(AetherApi, "instances", (group) =>

@@ -4,9 +4,9 @@ import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { Stored } from "@aether/core/kernel/world";
 import { readTurns } from "@aether/store/turns";
 import type { IdRange } from "@aether/store/types";
-import { entryBatches } from "./entry-batches.ts";
-import { compacted, showEntry } from "./events-feed.ts";
-import { readPoint, type Consistency, type OperationDeps } from "./operations.ts";
+import { entryBatches } from "../http/entry-batches.ts";
+import { compacted, showEntry } from "../http/events-feed.ts";
+import { readPoint, type Consistency, type OperationDeps } from "../gateway/operations.ts";
 
 /** Stands for `{...head, [name]: [...items], next}`. */
 export interface LongAnswer {

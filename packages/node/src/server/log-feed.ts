@@ -1,9 +1,9 @@
 /** GET /v1/member/log: this daemon's newest log lines as NDJSON, and with `follow` those that come. */
 import type { ServerResponse } from "node:http";
 import { logLinesMax } from "@aether/core/api/api";
-import type { LogLine, LogTail } from "../daemon/log-tail.ts";
-import { wholeNumber } from "./events-feed.ts";
-import { sendProblem } from "./problem.ts";
+import type { LogLine, LogTail } from "../process/log-tail.ts";
+import { wholeNumber } from "../http/events-feed.ts";
+import { sendProblem } from "../http/problem.ts";
 
 const heartbeatMs = 5_000;
 /** A reader that is slower than the log loses its connection, and resumes. */

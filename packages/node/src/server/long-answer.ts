@@ -11,7 +11,7 @@ import type { Rejection } from "@aether/core/kernel/command";
 import type { BackupDeps } from "../backup/operations.ts";
 import type { Running } from "./handler-parts.ts";
 import type { LongAnswer } from "./lists.ts";
-import { PacedWriter } from "./paced-writer.ts";
+import { PacedWriter } from "../http/paced-writer.ts";
 
 /** An open list keeps old rows in memory, so its reader cannot pause for ever. */
 const readerPatienceMs = 60_000;

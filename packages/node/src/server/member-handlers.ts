@@ -3,7 +3,7 @@ import { AetherApi } from "@aether/core/api/api";
 import { reject, type Rejection } from "@aether/core/kernel/command";
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder";
 import type { Aetherd } from "../daemon/aetherd-process.ts";
-import { exitCodes } from "../daemon/exit-codes.ts";
+import { exitCodes } from "../process/exit-codes.ts";
 import { startedAt } from "../daemon/own-notes.ts";
 import type { Running } from "./handler-parts.ts";
 

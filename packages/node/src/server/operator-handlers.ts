@@ -14,7 +14,7 @@ import { identityOf } from "../identity/guard.ts";
 import { reissue } from "../identity/reissue.ts";
 import { validityOf } from "../identity/validity.ts";
 import { askedOf, type CallOf, type Running } from "./handler-parts.ts";
-import { readPoint, submitCommand, type Asked, type OperationDeps } from "./operations.ts";
+import { readPoint, submitCommand, type Asked, type OperationDeps } from "../gateway/operations.ts";
 
 /** Rejects with why this member cannot sign. */
 type Authority = () => Promise<ClusterCa>;

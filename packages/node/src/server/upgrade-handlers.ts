@@ -8,12 +8,12 @@ import type { Answer } from "@aether/store/types";
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder";
 import type { Aetherd } from "../daemon/aetherd-process.ts";
 import { ownNotes } from "../daemon/own-notes.ts";
-import { clusterRow } from "../daemon/rows.ts";
+import { clusterRow } from "../member/rows.ts";
 import { settledLevel } from "../member/levels.ts";
 import { gatherNotes, type PeerNotes } from "../member/peer-notes.ts";
 import type { Running } from "./handler-parts.ts";
 import { restartAfterAnswer } from "./member-handlers.ts";
-import { readPoint, type OperationDeps } from "./operations.ts";
+import { readPoint, type OperationDeps } from "../gateway/operations.ts";
 
 const notesMs = 2_000;
 

@@ -5,8 +5,8 @@ import { afterEach, expect, it } from "vitest";
 import { StreamConnection } from "../client/stream-connection.ts";
 import { clientTls, serverTls } from "../identity/tls.ts";
 import { clusterId, makeLab } from "../transport/testing/transport-lab.ts";
-import type { Call } from "./front-door.ts";
-import type { StreamDeps } from "./stream-session.ts";
+import type { Call } from "./https-server.ts";
+import type { StreamDeps } from "../gateway/stream-session.ts";
 import { makeUpgrades } from "./upgrades.ts";
 
 const { cleanup, material, startRelay, tearDown } = makeLab();

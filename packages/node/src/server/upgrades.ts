@@ -3,8 +3,8 @@ import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import { WebSocketServer, type WebSocket } from "ws";
 import { acknowledgeBytes } from "../transport/slow-link.ts";
-import type { Call } from "./front-door.ts";
-import { openStreamSession, streamMessageBytesMax, type StreamDeps } from "./stream-session.ts";
+import type { Call } from "./https-server.ts";
+import { openStreamSession, streamMessageBytesMax, type StreamDeps } from "../gateway/stream-session.ts";
 
 export interface Upgrades {
   /** Completes the handshake for a command stream and serves it as the caller. */

@@ -10,7 +10,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Role } from "@aether/core/kernel/event";
-import { daemonNodeOptions } from "../daemon/node-options.ts";
+import { daemonNodeOptions } from "../process/node-options.ts";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";
 import { clientTls, type TlsMaterial } from "../identity/tls.ts";
 import { makeTestClient, type TestClient } from "./test-client.ts";

@@ -1,5 +1,5 @@
 /** What only the leader does, every so often, with the product's own rules and hands. */
-import { makeLog } from "@aether/node/daemon/log";
+import { makeLog } from "@aether/node/process/log";
 import { clusterId, clusterName } from "./names.ts";
 import type { Running } from "./node.ts";
 import type { StartParts } from "./start.ts";

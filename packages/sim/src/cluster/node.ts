@@ -1,6 +1,6 @@
 /** One node: a disk that stays, and now and then a process on it. */
 import type { Floor, Floors } from "@aether/node/member/floors";
-import type { Gateway } from "@aether/node/server/gateway";
+import type { Gateway } from "@aether/node/gateway/gateway";
 import type { PeerNotes } from "@aether/node/member/peer-notes";
 import type { Seat } from "@aether/node/member/seats";
 import type { Driver } from "@aether/raft/driver/driver";

@@ -2,7 +2,7 @@
  * What daemons say to each other besides Raft, with the product's rules: others vouch for a disk before its process takes
  * part, and once a second everybody hears what the others know.
  */
-import type { AddressBook } from "@aether/node/daemon/address-book";
+import type { AddressBook } from "@aether/node/member/address-book";
 import type { PeerNotes } from "@aether/node/member/peer-notes";
 import type { Floors } from "@aether/node/member/floors";
 import { Violation } from "../checks/violation.ts";

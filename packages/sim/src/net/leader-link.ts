@@ -3,7 +3,7 @@
  * connection, there is one answer. (The product's own link is a websocket over TLS, under test elsewhere.)
  */
 import { reject, type Reason } from "@aether/core/kernel/command";
-import type { LeaderLink } from "@aether/node/server/gateway";
+import type { LeaderLink } from "@aether/node/gateway/gateway";
 import type { Answer } from "@aether/store/types";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { SimNode } from "../cluster/node.ts";

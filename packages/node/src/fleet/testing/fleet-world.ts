@@ -16,7 +16,7 @@ import { registry } from "@aether/core/registry";
 import { memberOf, operator } from "@aether/core/testing/rules-bench";
 import type { Answer } from "@aether/store/types";
 import { make as redact } from "effect/Redacted";
-import { makeLog, type Log } from "../../daemon/log.ts";
+import { makeLog, type Log } from "../../process/log.ts";
 import type { Births } from "../../enrolment/birth.ts";
 import { EnrolmentFailed, type Enrol } from "../../enrolment/enrol.ts";
 import { ask, makeCall, placesBeside } from "../calls.ts";

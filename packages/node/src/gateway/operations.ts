@@ -9,7 +9,7 @@ import type { Identity, RequestId } from "@aether/core/kernel/event";
 import type { Registry } from "@aether/core/kernel/registry";
 import type { Stored } from "@aether/core/kernel/world";
 import type { Answer, EventStore } from "@aether/store/types";
-import { compacted, showEntry } from "./events-feed.ts";
+import { compacted, showEntry } from "../http/events-feed.ts";
 import type { Gateway } from "./gateway.ts";
 import { clientOf } from "./stream-session.ts";
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from "vitest";
 import { roles } from "@aether/core/kernel/event";
-import { doors, judge } from "./access.ts";
+import { routePolicies, judge } from "./route-policy.ts";
 
 const example = (path: string): string => path.replace(/\{[^}]+\}/g, "n1");
 
 describe("role × route", () => {
-  it("lets every role through exactly the doors that name it", () => {
-    for (const door of doors) {
+  it("lets every role through exactly the routePolicies that name it", () => {
+    for (const door of routePolicies) {
       for (const role of roles) {
         const verdict = judge(role, door.method, example(door.path));
         expect(`${role} ${door.method} ${door.path} ${verdict.v}`).toBe(
@@ -16,8 +16,8 @@ describe("role × route", () => {
     }
   });
 
-  it("gives a viewer nothing but reads and renewal, an agent nothing but health, and peers' doors to members alone", () => {
-    for (const door of doors) {
+  it("gives a viewer nothing but reads and renewal, an agent nothing but health, and peers' routePolicies to members alone", () => {
+    for (const door of routePolicies) {
       const may = `${door.method} ${door.path}: ${door.roles.join(" ")}`;
       expect(may).not.toMatch(/^(PUT|POST|DELETE) (?!\/v1\/certificate\/renew:).*: .*viewer/);
       expect(may).not.toMatch(/^GET \/v1\/(?!health\/).*: .*agent/);

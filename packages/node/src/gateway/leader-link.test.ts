@@ -4,10 +4,10 @@ import { makeRegistry } from "@aether/core/kernel/registry";
 import type { Answer, EventStore, Submission } from "@aether/store/types";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";
 import { clientTls, type TlsMaterial } from "../identity/tls.ts";
-import { openFrontDoor } from "./front-door.ts";
+import { openHttpsServer } from "../server/https-server.ts";
 import type { Gateway } from "./gateway.ts";
 import { makeLeaderLink } from "./leader-link.ts";
-import { makeUpgrades } from "./upgrades.ts";
+import { makeUpgrades } from "../server/upgrades.ts";
 
 const clusterId = "00112233445566778899aabbccddeeff";
 const registry = makeRegistry([
@@ -48,7 +48,7 @@ describe("a follower's link to the leader", () => {
     const gateway = { submit: (s: Submission, done: (a: Answer) => void) => void held.push({ s, done }) } as unknown as Gateway;
     const upgrades = makeUpgrades();
     const store = {} as EventStore;
-    const door = await openFrontDoor({
+    const door = await openHttpsServer({
       host: "127.0.0.1",
       port: 0,
       tls: await material("n1"),

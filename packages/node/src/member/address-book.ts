@@ -2,7 +2,7 @@
 import type { World } from "@aether/core/kernel/world";
 import type { NodeRow } from "@aether/core/node/state";
 import type { NodeId } from "@aether/raft/types";
-import type { Seat } from "../member/seats.ts";
+import type { Seat } from "./seats.ts";
 
 export interface AddressBook {
   /** As it advertises itself, which is what clients are told. */

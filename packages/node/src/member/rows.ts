@@ -2,7 +2,7 @@
 import { theCluster, type ClusterRow } from "@aether/core/cluster/state";
 import type { World } from "@aether/core/kernel/world";
 import { hasJoined, type NodeRow } from "@aether/core/node/state";
-import type { PeerNotes } from "../member/peer-notes.ts";
+import type { PeerNotes } from "./peer-notes.ts";
 
 /** Undefined until the cluster has been initialised. */
 export const clusterRow = (world: World): ClusterRow | undefined => theCluster(world)?.row;

@@ -13,11 +13,11 @@ import type { Identity } from "@aether/core/kernel/event";
 import type { PeerIdentity } from "../identity/certificate-identity.ts";
 import { guardServer, identityOf } from "../identity/guard.ts";
 import { serverTls, type TlsMaterial } from "../identity/tls.ts";
-import { judge, type Door } from "./access.ts";
+import { judge, type RoutePolicy } from "./route-policy.ts";
 import { ownConnections, type Connections } from "./connections.ts";
-import { sendProblem } from "./problem.ts";
+import { sendProblem } from "../http/problem.ts";
 
-export interface FrontDoorOptions {
+export interface HttpsServerOptions {
   readonly host: string;
   readonly port: number;
   /** Each connection gets the certificate that it holds then. */
@@ -37,11 +37,11 @@ export interface FrontDoorOptions {
 export interface Call {
   readonly caller: Identity;
   readonly url: URL;
-  readonly door: Door;
+  readonly door: RoutePolicy;
   readonly address: string;
 }
 
-export interface FrontDoor {
+export interface HttpsServer {
   readonly port: number;
   /** Ends the open connections of those who are refused by now. */
   closeRefused(): void;
@@ -57,7 +57,7 @@ const refusedMs = 2_000;
 const headerBytesMax = 16 * 1024;
 
 /** Listens. Rejects when the address cannot be had. */
-export async function openFrontDoor(options: FrontDoorOptions): Promise<FrontDoor> {
+export async function openHttpsServer(options: HttpsServerOptions): Promise<HttpsServer> {
   const o = { ...options, connections: options.connections ?? ownConnections(() => undefined) };
   const server = createServer({
     ...serverTls(o.tls),
@@ -116,7 +116,7 @@ export async function openFrontDoor(options: FrontDoorOptions): Promise<FrontDoo
 }
 
 /** A revoked person is told so, whatever they send: none of it is parsed. */
-function admitConnection(o: FrontDoorOptions, who: PeerIdentity, socket: TLSSocket): boolean {
+function admitConnection(o: HttpsServerOptions, who: PeerIdentity, socket: TLSSocket): boolean {
   const refusal = o.refusalOf?.(who) ?? null;
   if (refusal === null) return true;
   o.onRefused("connect: revoked", `${who.role}:${who.name}`, plainAddress(socket.remoteAddress ?? ""));
@@ -129,7 +129,7 @@ function admitConnection(o: FrontDoorOptions, who: PeerIdentity, socket: TLSSock
 type Refuser = (r: ReturnType<typeof reject>, headers?: Record<string, string>) => void;
 
 function admit(
-  o: FrontDoorOptions & { readonly connections: Connections },
+  o: HttpsServerOptions & { readonly connections: Connections },
   req: IncomingMessage,
   enter: (call: Call) => void,
   refuse: Refuser,

@@ -4,7 +4,7 @@
  */
 import type { Role } from "@aether/core/kernel/event";
 
-export interface Door {
+export interface RoutePolicy {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
   /** `{x}` stands for one path segment, `{x...}` for all that is left. */
   readonly path: string;
@@ -16,7 +16,7 @@ export interface Door {
 const everyone: readonly Role[] = ["member", "agent", "operator", "viewer"];
 const readers: readonly Role[] = ["member", "operator", "viewer"];
 
-export const doors: readonly Door[] = [
+export const routePolicies: readonly RoutePolicy[] = [
   { method: "GET", path: "/v1/health/live", roles: everyone, always: true },
   { method: "GET", path: "/v1/health/ready", roles: everyone, always: true },
   { method: "GET", path: "/v1/member", roles: readers, always: true },
@@ -73,12 +73,12 @@ export const doors: readonly Door[] = [
 ];
 
 export type Verdict =
-  | { readonly v: "open"; readonly door: Door }
-  | { readonly v: "forbidden"; readonly door: Door }
+  | { readonly v: "open"; readonly door: RoutePolicy }
+  | { readonly v: "forbidden"; readonly door: RoutePolicy }
   | { readonly v: "noSuchPath" }
   | { readonly v: "noSuchMethod"; readonly allowed: readonly string[] };
 
-const compiled = doors.map((door) => ({ door, pattern: compile(door.path) }));
+const compiled = routePolicies.map((door) => ({ door, pattern: compile(door.path) }));
 
 /** `path` is the request's path without its query. HEAD counts as GET. */
 export function judge(role: Role, method: string, path: string): Verdict {

@@ -4,8 +4,8 @@ import type { Role } from "@aether/core/kernel/event";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";
 import { clientTls, type ClientTlsOptions, type TlsMaterial } from "../identity/tls.ts";
 import { makePeerHttp } from "../member/peer-http.ts";
-import { openFrontDoor, type FrontDoor } from "./front-door.ts";
-import { makeRefusalLedger } from "./refusals.ts";
+import { openHttpsServer, type HttpsServer } from "./https-server.ts";
+import { makeRefusalLedger } from "../gateway/refusals.ts";
 
 const clusterId = "00112233445566778899aabbccddeeff";
 const otherId = "ffeeddccbbaa99887766554433221100";
@@ -13,7 +13,7 @@ const otherId = "ffeeddccbbaa99887766554433221100";
 describe("the front door", () => {
   let ca: ClusterCa;
   let foreign: ClusterCa;
-  let door: FrontDoor;
+  let door: HttpsServer;
   const ledger = makeRefusalLedger();
   const served: string[] = [];
 
@@ -35,7 +35,7 @@ describe("the front door", () => {
   beforeAll(async () => {
     ca = await deriveCa("the secret", "test");
     foreign = await deriveCa("another secret", "test");
-    door = await openFrontDoor({
+    door = await openHttpsServer({
       host: "127.0.0.1",
       port: 0,
       tls: await material(ca, clusterId, "member", "n1"),

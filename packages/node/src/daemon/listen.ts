@@ -2,34 +2,34 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { reject } from "@aether/core/kernel/command";
-import type { Aetherd } from "../daemon/aetherd-process.ts";
-import { ownNotes } from "../daemon/own-notes.ts";
-import type { Services } from "../daemon/services.ts";
+import type { Aetherd } from "./aetherd-process.ts";
+import { ownNotes } from "./own-notes.ts";
+import type { Services } from "./services.ts";
 import { identityOf } from "../identity/guard.ts";
 import { memberMetrics } from "../metrics/member-metrics.ts";
 import { metricsContentType, renderMetrics } from "../metrics/text-format.ts";
 import { makeRepositoryRoutes, repositoryPath, type RepositoryRoutes } from "../backup/repository-routes.ts";
-import { makeApiServer, type ApiServer } from "./api-server.ts";
-import { receiveBundle, sendBundle } from "./bundle-routes.ts";
-import { serveLog } from "./log-feed.ts";
-import { notRunning } from "./not-running.ts";
-import { feedsMax, followEvents, parseFeedQuery, sendEvents } from "./events-feed.ts";
-import { ownConnections } from "./connections.ts";
-import { openFrontDoor, type Call, type FrontDoor } from "./front-door.ts";
-import { sendProblem } from "./problem.ts";
-import { makeUpgrades, type Upgrades } from "./upgrades.ts";
+import { makeApiServer, type ApiServer } from "../server/api-server.ts";
+import { receiveBundle, sendBundle } from "../server/bundle-routes.ts";
+import { serveLog } from "../server/log-feed.ts";
+import { notRunning } from "../server/not-running.ts";
+import { feedsMax, followEvents, parseFeedQuery, sendEvents } from "../http/events-feed.ts";
+import { ownConnections } from "../server/connections.ts";
+import { openHttpsServer, type Call, type HttpsServer } from "../server/https-server.ts";
+import { sendProblem } from "../http/problem.ts";
+import { makeUpgrades, type Upgrades } from "../server/upgrades.ts";
 
 /** How often the dates of certificates are checked. A timer for the date itself would miss a clock that is set. */
 const certificatesMs = 5_000;
 
 /** Listens where the configuration says. Rejects when the address cannot be had. */
-export async function openFace(d: Aetherd): Promise<Pick<FrontDoor, "port" | "close">> {
+export async function serveRoutes(d: Aetherd): Promise<Pick<HttpsServer, "port" | "close">> {
   const api = await makeApiServer(d);
   const upgrades = makeUpgrades();
   const feeds = new Set<ServerResponse>();
   const routes = makeRepositoryRoutes();
   await d.tls.check();
-  const door = await openFrontDoor({
+  const door = await openHttpsServer({
     host: d.configuration.listen.host,
     port: d.configuration.listen.port,
     tls: d.tls,
