@@ -1,5 +1,7 @@
 /** The rows of a cluster that is being made, as far as a backup's things take their place. */
+import { MemoryWorld } from "@aether/core/kernel/memory-world";
 import type { Stored, World } from "@aether/core/kernel/world";
+import { registry } from "@aether/core/registry";
 import type { Api } from "../context/api.ts";
 import { listItems } from "../context/list-items.ts";
 import { settingsRoute } from "../settings/setting.ts";
@@ -16,14 +18,9 @@ export const nounsRead: readonly string[] = Object.keys(readers);
 
 /** What is there now, as a quorum confirms it. Nouns of the place are not in it: they are not planned. */
 export async function readWorld(api: Api): Promise<World> {
-  const rows = new Map<string, ReadonlyMap<string, Stored>>();
-  for (const [noun, read] of Object.entries(readers))
-    rows.set(noun, new Map((await read(api)).map((stored) => [stored.id, stored])));
-  return {
-    get: <R>(noun: string, id: string) => rows.get(noun)?.get(id) as Stored<R> | undefined,
-    all: <R>(noun: string) => (rows.get(noun)?.values() ?? []) as Iterable<Stored<R>>,
-    count: (noun) => rows.get(noun)?.size ?? 0,
-  };
+  const world = new MemoryWorld(registry.nouns);
+  for (const [noun, read] of Object.entries(readers)) for (const stored of await read(api)) world.put(noun, stored);
+  return world;
 }
 
 async function readSettings(api: Api): Promise<readonly Stored[]> {

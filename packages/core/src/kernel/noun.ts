@@ -1,6 +1,6 @@
 import type { CommandType, Rejection } from "./command.ts";
 import type { DomainEvent, EventContext } from "./event.ts";
-import type { World } from "./world.ts";
+import type { Table, World } from "./world.ts";
 
 /**
  * One event type in its current version. `upcast[n]` turns a payload of version n into version n+1; every version
@@ -40,8 +40,7 @@ export interface BackupFacet<R = unknown> {
 }
 
 /** A noun is a folder in core/src and one line in registry.ts. */
-export interface Noun<R = unknown> {
-  readonly name: string;
+export interface Noun<R = unknown> extends Table<R> {
   readonly events: readonly EventType[];
   readonly commands: readonly CommandType[];
   /** Returns the next row, or undefined when the thing is gone. Pure, total over its events, throws on a foreign type. */

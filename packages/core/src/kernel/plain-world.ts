@@ -1,8 +1,9 @@
 /** A World over Maps with nothing behind it: for tests of rules, controllers and whatever reads rows. */
 import type { DomainEvent, EventContext } from "./event.ts";
+import { MemoryWorld } from "./memory-world.ts";
 import type { Noun } from "./noun.ts";
 import type { Registry } from "./registry.ts";
-import type { Stored, World } from "./world.ts";
+import { forwardingWorld, type World } from "./world.ts";
 
 export interface PlainWorld extends World {
   /** Evolves the rows by one entry's events and what these stand for, as the store would. Throws on an event that no noun has. */
@@ -15,33 +16,22 @@ const nobody = { name: "test", role: "operator" } as const;
 
 /** Entries are numbered from 1 and one second apart, unless the context says otherwise. */
 export function makePlainWorld(registry: Registry): PlainWorld {
-  const rows = new Map<string, Map<string, Stored>>(registry.nouns.map((noun) => [noun.name, new Map()]));
-  const rowsOf = (noun: string): Map<string, Stored> => {
-    const found = rows.get(noun);
-    if (found === undefined) throw new Error(`there is no noun ${noun}`);
-    return found;
-  };
+  const world = new MemoryWorld(registry.nouns);
   let index = 0;
   const nounOf = ({ type }: DomainEvent): Noun => {
     const noun = registry.nounOf(type);
     if (noun === undefined) throw new Error(`no noun has the event ${type}`);
     return noun;
   };
-  const world: World = {
-    get: <R>(noun: string, id: string) => rowsOf(noun).get(id) as Stored<R> | undefined,
-    all: <R>(noun: string) => rowsOf(noun).values() as Iterable<Stored<R>>,
-    count: (noun) => rowsOf(noun).size,
-  };
   const applyOne = (event: DomainEvent, context: EventContext): void => {
     const noun = nounOf(event);
-    const things = rowsOf(noun.name);
-    const before = things.get(event.id);
+    const before = world.get(noun, event.id);
     const row = noun.evolve(before?.row, event, context);
-    if (row === undefined) things.delete(event.id);
-    else things.set(event.id, { id: event.id, version: (before?.version ?? 0) + 1, index: context.index, at: context.at, row });
+    if (row === undefined) world.delete(noun, event.id);
+    else world.put(noun, { id: event.id, version: (before?.version ?? 0) + 1, index: context.index, at: context.at, row });
   };
   return {
-    ...world,
+    ...forwardingWorld(() => world),
     get index() {
       return index;
     },

@@ -1,7 +1,8 @@
 /** A world as a plan would leave it, without its being applied: what a rule looks at before it lets many things happen together. */
 import type { DomainEvent, EventContext } from "../kernel/event.ts";
+import { IndexLayer } from "../kernel/index-layer.ts";
 import type { Registry } from "../kernel/registry.ts";
-import type { Stored, World } from "../kernel/world.ts";
+import { tableName, type Due, type Stored, type Table, type World } from "../kernel/world.ts";
 
 /** A thing that a plan changes, of the version and index of the row that the plan was made of; both 0: it was not there. */
 export interface ChangingThing {
@@ -62,7 +63,8 @@ export class PlannedWorld implements World {
     return new Set(this.#changes.get(noun)?.keys());
   }
 
-  get<R = unknown>(noun: string, id: string): Stored<R> | undefined {
+  get<R = unknown>(table: Table<R> | string, id: string): Stored<R> | undefined {
+    const noun = tableName(table);
     let stored = this.#before.get(noun, id);
     const change = this.#changes.get(noun)?.get(id);
     if ((stored?.index ?? 0) !== change?.index) return stored as Stored<R> | undefined;
@@ -70,7 +72,8 @@ export class PlannedWorld implements World {
     return stored as Stored<R> | undefined;
   }
 
-  *all<R = unknown>(noun: string): Iterable<Stored<R>> {
+  *all<R = unknown>(table: Table<R> | string): Iterable<Stored<R>> {
+    const noun = tableName(table);
     const changed = this.#changes.get(noun);
     for (const stored of this.#before.all<R>(noun)) if (changed?.has(stored.id) !== true) yield stored;
     for (const id of changed?.keys() ?? []) {
@@ -79,8 +82,33 @@ export class PlannedWorld implements World {
     }
   }
 
-  count(noun: string): number {
+  count(table: Table<never> | string): number {
+    const noun = tableName(table);
     return this.#before.count(noun) + (this.#more.get(noun) ?? 0);
+  }
+
+  by<R = unknown>(table: Table<R> | string, index: string, key: string): readonly Stored<R>[] {
+    return this.#layer(({ name }) => name === tableName(table)).by<R>(tableName(table), index, key);
+  }
+
+  countBy(table: Table<never> | string, index: string, key: string): number {
+    return this.#layer(({ name }) => name === tableName(table)).countBy(tableName(table), index, key);
+  }
+
+  due(now: number, limit?: number): readonly Due[] {
+    return this.#layer(({ due }) => due !== undefined).due(now, limit);
+  }
+
+  nextDue(after?: number): number | null {
+    return this.#layer(({ due }) => due !== undefined).nextDue(after);
+  }
+
+  /** Made for each query, of the changes of the nouns that it concerns: the world underneath may have moved on since the last. */
+  #layer(concerns: (table: Table) => boolean): IndexLayer {
+    const tables = this.#registry.nouns.filter(concerns);
+    const layer = new IndexLayer(this.#before, tables);
+    for (const { name } of tables) for (const id of this.changed(name)) layer.replace(name, id, this.get(name, id));
+    return layer;
   }
 
   #after(stored: Stored | undefined, raw: DomainEvent): Stored | undefined {

@@ -75,11 +75,7 @@ describe("settings", () => {
   it("have a limit, and those that exist can still be changed at it", () => {
     const b = new RulesBench();
     b.try(set("known", 1));
-    const full: World = {
-      get: (noun, id) => b.world.get(noun, id),
-      all: (noun) => b.world.all(noun),
-      count: () => settingsMax,
-    };
+    const full: World = { ...b.world, count: () => settingsMax };
     const decide = (input: { type: string; id: string; value: unknown }) =>
       registry.command("SetSetting")?.decide(full, input, { actor: { name: "o", role: "operator" }, at: 0, bits: "" });
     expect(decide(set("new", 1))).toMatchObject({ reason: "too_many" });

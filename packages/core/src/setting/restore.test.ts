@@ -1,12 +1,14 @@
 import { describe, expect, it } from "vitest";
+import { makePlainWorld } from "../kernel/plain-world.ts";
 import type { World } from "../kernel/world.ts";
+import { registry } from "../registry.ts";
 import { settingsMax } from "./decide.ts";
 import { descriptionCharsMax } from "./events.ts";
 import { checkSettings, restoreSetting } from "./restore.ts";
 
 describe("settings that are restored", () => {
   it("are not more than there may be", () => {
-    const holding = (count: number): World => ({ count: () => count, get: () => undefined, all: () => [] });
+    const holding = (count: number): World => ({ ...makePlainWorld(registry), count: () => count });
     expect(checkSettings(holding(0), holding(settingsMax), new Set())).toBeNull();
     expect(checkSettings(holding(0), holding(settingsMax + 1), new Set())).toMatchObject({ reason: "too_many" });
   });

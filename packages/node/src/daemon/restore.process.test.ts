@@ -2,6 +2,7 @@
 import { chosenBy } from "@aether/core/backup/plan";
 import type { WantedThing } from "@aether/core/backup/thing-files";
 import { reject, type Command, type Rejection } from "@aether/core/kernel/command";
+import { MemoryWorld } from "@aether/core/kernel/memory-world";
 import type { Stored, World } from "@aether/core/kernel/world";
 import { registry } from "@aether/core/registry";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -44,12 +45,9 @@ describe("a restore of a real cluster", () => {
     const rows = (await settings()).map(({ key: id, value, version, index }) => {
       return { id, version, index, at: 0, row: { value, description: "" } } satisfies Stored;
     });
-    const byId = new Map(rows.map((stored) => [stored.id, stored]));
-    return {
-      get: <R>(noun: string, id: string) => (noun === "setting" ? (byId.get(id) as Stored<R> | undefined) : undefined),
-      all: <R>(noun: string) => (noun === "setting" ? (rows as Iterable<Stored>) : []) as Iterable<Stored<R>>,
-      count: (noun) => (noun === "setting" ? rows.length : 0),
-    };
+    const read = new MemoryWorld(registry.nouns);
+    for (const stored of rows) read.put("setting", stored);
+    return read;
   };
   const salts = async (): Promise<readonly string[]> => {
     const values = (await settings()).map(({ value }) => String(value).replace(/\d.*$/, ""));

@@ -1,40 +1,23 @@
 /** Rows made again beside the cluster's own: those of a backup, and what came after it. */
 import type { DomainEvent, EventContext } from "@aether/core/kernel/event";
+import { MemoryWorld } from "@aether/core/kernel/memory-world";
 import type { Noun } from "@aether/core/kernel/noun";
 import type { Registry } from "@aether/core/kernel/registry";
-import type { Stored, World } from "@aether/core/kernel/world";
 
 /** What the rows began with is too little for what came after. */
 export class TooLittle extends Error {
   override readonly name = "TooLittle";
 }
 
-export class ScratchWorld implements World {
+export class ScratchWorld extends MemoryWorld {
   private readonly registry: Registry;
-  private readonly rows: ReadonlyMap<string, Map<string, Stored>>;
   /** From the first entry on everything is known; from a backup on, nothing of nouns that are in none. */
   private readonly whole: boolean;
 
   constructor(registry: Registry, whole: boolean) {
+    super(registry.nouns);
     this.registry = registry;
     this.whole = whole;
-    this.rows = new Map(registry.nouns.map(({ name }) => [name, new Map<string, Stored>()]));
-  }
-
-  get<R = unknown>(noun: string, id: string): Stored<R> | undefined {
-    return this.of(noun).get(id) as Stored<R> | undefined;
-  }
-
-  all<R = unknown>(noun: string): Iterable<Stored<R>> {
-    return this.of(noun).values() as Iterable<Stored<R>>;
-  }
-
-  count(noun: string): number {
-    return this.of(noun).size;
-  }
-
-  put(noun: string, stored: Stored): void {
-    this.of(noun).set(stored.id, stored);
   }
 
   /** Evolves the rows by one entry, as the store does. Throws {@link TooLittle}. */
@@ -64,8 +47,7 @@ export class ScratchWorld implements World {
   }
 
   private evolve(noun: Noun, event: DomainEvent, context: EventContext): void {
-    const things = this.of(noun.name);
-    const before = things.get(event.id);
+    const before = this.get(noun, event.id);
     let row: unknown;
     try {
       row = noun.evolve(before?.row, event, context);
@@ -73,22 +55,16 @@ export class ScratchWorld implements World {
       if (this.whole) throw cause;
       if (noun.backup !== undefined) throw new TooLittle(`${event.type} of ${event.id} does not follow on the backup`, { cause });
       // a thing whose beginning is not known, of a noun that no backup and no restore looks at
-      things.delete(event.id);
+      this.delete(noun, event.id);
       return;
     }
-    if (row === undefined) things.delete(event.id);
-    else things.set(event.id, { id: event.id, version: (before?.version ?? 0) + 1, index: context.index, at: context.at, row });
+    if (row === undefined) this.delete(noun, event.id);
+    else this.put(noun, { id: event.id, version: (before?.version ?? 0) + 1, index: context.index, at: context.at, row });
   }
 
   private nounOf({ type }: DomainEvent): Noun {
     const noun = this.registry.nounOf(type);
     if (noun === undefined) throw new Error(`no noun has the event ${type}`);
     return noun;
-  }
-
-  private of(noun: string): Map<string, Stored> {
-    const found = this.rows.get(noun);
-    if (found === undefined) throw new Error(`there is no noun ${noun}`);
-    return found;
   }
 }

@@ -134,10 +134,7 @@ export function nounOf(registry: Registry, event: DomainEvent): Noun {
 /** The state before entry 1. */
 export function emptyState(registry: Registry, isCheckpoint: (e: DomainEvent) => boolean): AppliedState {
   return new AppliedState(registry, isCheckpoint, {
-    rows: new Rows(
-      registry.nouns.map((n) => n.name),
-      null,
-    ),
+    rows: new Rows(registry.nouns, null),
     sessions: new Sessions(sessionLimits),
     trail: new AuditTrail(1, chainGenesis, 0, chainGenesis),
     applied: { index: 0, term: 0 },

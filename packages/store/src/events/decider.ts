@@ -56,7 +56,7 @@ export class Decider {
 
   constructor(parts: DeciderParts) {
     this.parts = parts;
-    this.overlay = new Overlay(parts.world);
+    this.overlay = new Overlay(parts.world, parts.registry.nouns);
     this.flight = new InFlight(() => this.role.leader);
     this.observations = new Observations(
       () => this.role.leader,

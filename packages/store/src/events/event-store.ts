@@ -2,7 +2,7 @@
 import type { DomainEvent, RecordedEntry } from "@aether/core/kernel/event";
 import { failpoints } from "@aether/core/kernel/failpoint";
 import type { Registry } from "@aether/core/kernel/registry";
-import type { Stored, World } from "@aether/core/kernel/world";
+import { forwardingWorld, type World } from "@aether/core/kernel/world";
 import { ReadFailed, invariant } from "@aether/raft/errors";
 import type { Entry, Index, LogView, Membership, Ready, Role, SnapMeta, SnapshotStore, StateMachine } from "@aether/raft/types";
 import { makePace } from "../pace.ts";
@@ -54,26 +54,6 @@ const orphanMs = 2_000;
 /** So many entries behind the disk a flush comes at once, however few rows they changed: a restart applies them again. */
 const flushEntries = 16_384;
 
-/** The current rows, whichever state object holds them: a restore replaces it. */
-class CurrentWorld implements World {
-  private readonly rows: () => World;
-  constructor(rows: () => World) {
-    this.rows = rows;
-  }
-  get<R = unknown>(noun: string, id: string): Stored<R> | undefined {
-    return this.rows().get<R>(noun, id);
-  }
-  all<R = unknown>(noun: string): Iterable<Stored<R>> {
-    return this.rows().all<R>(noun);
-  }
-  count(noun: string): number {
-    return this.rows().count(noun);
-  }
-  storedBytes(noun: string): number {
-    return this.rows().storedBytes?.(noun) ?? 0;
-  }
-}
-
 export class MemberEventStore implements EventStore {
   readonly world: World;
   readonly stateMachine: StateMachine;
@@ -103,7 +83,8 @@ export class MemberEventStore implements EventStore {
     this.disk = disk;
     this.timing = options.timing ?? eventLoop;
     const { timing } = this;
-    this.world = new CurrentWorld(() => this.state.rows);
+    // a restore replaces the state
+    this.world = forwardingWorld(() => this.state.rows);
     this.decider = new Decider({ registry, options, world: this.world, state });
     this.turns = new Turns(timing);
     this.reader = new LogReader({ registry, log, state, disk, turns: this.turns });

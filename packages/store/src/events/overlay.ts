@@ -1,5 +1,6 @@
 /** The leader's rows ahead of commit: what its own entries in flight will make of the applied rows. */
-import type { Stored, World } from "@aether/core/kernel/world";
+import { IndexLayer } from "@aether/core/kernel/index-layer";
+import { tableName, type Due, type Stored, type Table, type World } from "@aether/core/kernel/world";
 
 interface Ahead {
   readonly stored: Stored | undefined;
@@ -17,18 +18,25 @@ interface AheadRows {
 
 export class Overlay implements World {
   private readonly base: World;
+  private readonly tables: readonly Table[];
+  private layer: IndexLayer;
   private nouns = new Map<string, AheadRows>();
 
-  constructor(base: World) {
+  /** `tables`: those whose indexes and due times `base` keeps. */
+  constructor(base: World, tables: readonly Table[] = []) {
     this.base = base;
+    this.tables = tables;
+    this.layer = new IndexLayer(base, tables);
   }
 
-  get<R = unknown>(noun: string, id: string): Stored<R> | undefined {
+  get<R = unknown>(table: Table<R> | string, id: string): Stored<R> | undefined {
+    const noun = tableName(table);
     const ahead = this.nouns.get(noun)?.rows.get(id);
     return ahead === undefined ? this.base.get<R>(noun, id) : (ahead.stored as Stored<R> | undefined);
   }
 
-  *all<R = unknown>(noun: string): Iterable<Stored<R>> {
+  *all<R = unknown>(table: Table<R> | string): Iterable<Stored<R>> {
+    const noun = tableName(table);
     const ahead = this.nouns.get(noun)?.rows;
     if (ahead === undefined || ahead.size === 0) {
       yield* this.base.all<R>(noun);
@@ -44,12 +52,29 @@ export class Overlay implements World {
     }
   }
 
-  count(noun: string): number {
+  count(table: Table<never> | string): number {
+    const noun = tableName(table);
     return this.base.count(noun) + (this.nouns.get(noun)?.delta ?? 0);
   }
 
-  storedBytes(noun: string): number {
-    return this.base.storedBytes?.(noun) ?? 0;
+  by<R = unknown>(table: Table<R> | string, index: string, key: string): readonly Stored<R>[] {
+    return this.layer.by<R>(tableName(table), index, key);
+  }
+
+  countBy(table: Table<never> | string, index: string, key: string): number {
+    return this.layer.countBy(tableName(table), index, key);
+  }
+
+  due(now: number, limit?: number): readonly Due[] {
+    return this.layer.due(now, limit);
+  }
+
+  nextDue(after?: number): number | null {
+    return this.layer.nextDue(after);
+  }
+
+  storedBytes(table: Table<never> | string): number {
+    return this.base.storedBytes?.(table) ?? 0;
   }
 
   put(noun: string, id: string, stored: Stored | undefined, index: number): void {
@@ -58,6 +83,7 @@ export class Overlay implements World {
     const counts = this.difference(noun, id, stored);
     ahead.delta += counts - (ahead.rows.get(id)?.counts ?? 0);
     ahead.rows.set(id, { stored, index, counts });
+    this.layer.replace(noun, id, stored);
   }
 
   /** Entry `index` is applied: what it was the last to change needs no overlay any more. */
@@ -68,14 +94,17 @@ export class Overlay implements World {
     ahead.delta -= row.counts;
     if (row.index === index) {
       ahead.rows.delete(id);
+      this.layer.release(noun, id);
       return;
     }
     row.counts = this.difference(noun, id, row.stored);
     ahead.delta += row.counts;
+    this.layer.replace(noun, id, row.stored);
   }
 
   clear(): void {
     this.nouns = new Map();
+    this.layer = new IndexLayer(this.base, this.tables);
   }
 
   private difference(noun: string, id: string, stored: Stored | undefined): number {

@@ -40,6 +40,8 @@ const seed = randomInt(2 ** 31);
 
 export class RowTable {
   readonly noun: string;
+  /** The noun has indexes or due times. Controllers read such rows again and again, so each stays an object once it is one. */
+  readonly indexed: boolean;
   live = 0;
   /** Of the rows in the cells, which are those of the last flush. */
   storedBytes = 0;
@@ -61,7 +63,8 @@ export class RowTable {
   private readonly spares: number[] = [];
   private nextSpare = 0;
 
-  constructor(noun: string, cells: RowCells) {
+  constructor(noun: string, cells: RowCells, indexed = false) {
+    this.indexed = indexed;
     this.noun = noun;
     this.cells = cells;
   }
@@ -136,7 +139,7 @@ export class RowTable {
 
   /** Of every thing that is there. What fits is kept as {@link read} does. */
   *all(): Iterable<Stored> {
-    const keep = this.live <= sparesMax;
+    const keep = this.indexed || this.live <= sparesMax;
     for (let row = 0; row < this.objects.length; row++) {
       const stored = keep ? this.read(row) : this.stored(row);
       if (stored !== undefined) yield stored;
@@ -208,6 +211,7 @@ export class RowTable {
 
   private spare(row: number, stored: Stored): void {
     this.objects[row] = stored;
+    if (this.indexed) return;
     this.set(row, Flag.spare);
     if (this.spares.length < sparesMax) {
       this.spares.push(row);

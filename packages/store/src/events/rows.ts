@@ -4,8 +4,10 @@
  */
 import { hash } from "node:crypto";
 import type { DomainEvent, EventContext } from "@aether/core/kernel/event";
+import { IndexedWorld } from "@aether/core/kernel/indexed-world";
 import type { Noun } from "@aether/core/kernel/noun";
-import type { Stored, World } from "@aether/core/kernel/world";
+import { RowIndexes } from "@aether/core/kernel/row-indexes";
+import { tableName, type Stored, type Table } from "@aether/core/kernel/world";
 import { invariant } from "@aether/raft/errors";
 import { RowCells } from "./row-cells.ts";
 import { RowListings } from "./row-listings.ts";
@@ -31,7 +33,7 @@ export const emptySums: RowSums = { count: 0, a: 0, b: 0 };
 
 const modulus = 2 ** 48;
 
-export class Rows implements World {
+export class Rows extends IndexedWorld {
   private readonly tables = new Map<string, RowTable>();
   /** Only of nouns that were listed. */
   private readonly listed = new Map<RowTable, RowListings>();
@@ -39,27 +41,28 @@ export class Rows implements World {
   private sums: RowSums;
 
   /** `sums` are those of the rows that will be put by {@link load}; null computes them from the rows. */
-  constructor(nouns: readonly string[], sums: RowSums | null) {
-    for (const noun of nouns) this.tables.set(noun, new RowTable(noun, this.cells));
+  constructor(nouns: readonly (Table | string)[], sums: RowSums | null) {
+    super(new RowIndexes(nouns.filter((noun) => typeof noun !== "string")));
+    for (const noun of nouns.map(tableName)) this.tables.set(noun, new RowTable(noun, this.cells, this.indexes.covers(noun)));
     this.sums = sums ?? emptySums;
   }
 
-  get<R = unknown>(noun: string, id: string): Stored<R> | undefined {
-    const table = this.tables.get(noun);
+  get<R = unknown>(noun: Table<R> | string, id: string): Stored<R> | undefined {
+    const table = this.tables.get(tableName(noun));
     const row = table?.find(id) ?? -1;
     return row < 0 ? undefined : (table?.read(row, id) as Stored<R> | undefined);
   }
 
-  *all<R = unknown>(noun: string): Iterable<Stored<R>> {
-    yield* (this.tables.get(noun)?.all() ?? []) as Iterable<Stored<R>>;
+  *all<R = unknown>(noun: Table<R> | string): Iterable<Stored<R>> {
+    yield* (this.tables.get(tableName(noun))?.all() ?? []) as Iterable<Stored<R>>;
   }
 
-  count(noun: string): number {
-    return this.tables.get(noun)?.live ?? 0;
+  count(noun: Table<never> | string): number {
+    return this.tables.get(tableName(noun))?.live ?? 0;
   }
 
-  storedBytes(noun: string): number {
-    return this.tables.get(noun)?.storedBytes ?? 0;
+  storedBytes(noun: Table<never> | string): number {
+    return this.tables.get(tableName(noun))?.storedBytes ?? 0;
   }
 
   listings(noun: string): RowListings {
@@ -91,6 +94,7 @@ export class Rows implements World {
     const before = table.stored(row, event.id);
     const after = nextStored(noun, before, event, context);
     table.change(row, after);
+    if (table.indexed) this.indexes.change(noun.name, event.id, before, after);
     this.listed.get(table)?.changed(event.id, before, after);
     if (!table.has(row, Flag.dirty)) table.dirty.push(row);
     if (!table.has(row, Flag.stale)) table.stale.push(row);
@@ -106,6 +110,7 @@ export class Rows implements World {
     table.live++;
     table.set(row, Flag.live | Flag.onDisk | (summed ? Flag.summed : Flag.stale));
     if (!summed) table.stale.push(row);
+    if (table.indexed) this.indexes.change(noun, id, undefined, table.stored(row, id));
   }
 
   /** The sums over the rows as they are now. Costs one hash per row changed since the last call. */

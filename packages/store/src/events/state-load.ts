@@ -29,10 +29,7 @@ export class StateLoader {
   /** `sums` null: the rows' sums are computed from the rows, as is right for data from elsewhere. */
   constructor(registry: Registry, sums: RowSums | null) {
     this.registry = registry;
-    this.rows = new Rows(
-      registry.nouns.map((n) => n.name),
-      sums,
-    );
+    this.rows = new Rows(registry.nouns, sums);
     this.summed = sums !== null;
   }
 

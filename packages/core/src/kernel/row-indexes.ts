@@ -1,0 +1,100 @@
+/** The indexes and due times of a set of rows. Every world keeps them with this class; they are derived, and never stored. */
+import { SortedSet } from "./sorted-set.ts";
+import type { Due, Stored, Table } from "./world.ts";
+
+interface Index {
+  readonly keysOf: (row: unknown, id: string) => readonly string[];
+  /** No set is empty. */
+  readonly ids: Map<string, SortedSet<string>>;
+}
+
+interface Indexed {
+  readonly indexes: ReadonlyMap<string, Index>;
+  readonly due: Table["due"];
+}
+
+const isIndexed = (table: Table): boolean => table.indexes !== undefined || table.due !== undefined;
+
+/** By UTF-16 code units, which no locale changes. */
+export const compareText = (a: string, b: string): number => (a < b ? -1 : Number(a > b));
+
+export const compareDue = (a: Due, b: Due): number => a.at - b.at || compareText(a.noun, b.noun) || compareText(a.id, b.id);
+
+export class RowIndexes {
+  readonly #nouns = new Map<string, Indexed>();
+  readonly #due = new SortedSet(compareDue);
+
+  constructor(tables: readonly Table[]) {
+    for (const { name, indexes = {}, due } of tables.filter(isIndexed)) {
+      const named = Object.entries(indexes).map(([index, keysOf]): [string, Index] => [index, { keysOf, ids: new Map() }]);
+      this.#nouns.set(name, { indexes: new Map(named), due });
+    }
+  }
+
+  /** Whether the noun declares an index or due times. */
+  covers(noun: string): boolean {
+    return this.#nouns.has(noun);
+  }
+
+  /** `before` is what the last call for this thing gave as `after`; undefined: the thing is not there. */
+  change(noun: string, id: string, before: Stored | undefined, after: Stored | undefined): void {
+    const indexed = this.#nouns.get(noun);
+    if (indexed === undefined || before === after) return;
+    for (const index of indexed.indexes.values()) reindex(index, id, before, after);
+    const was = dueTime(indexed, before);
+    const at = dueTime(indexed, after);
+    if (was === at) return;
+    if (was !== null) this.#due.delete({ noun, id, at: was });
+    if (at !== null) this.#due.add({ noun, id, at });
+  }
+
+  /** Ascending. */
+  ids(noun: string, index: string, key: string): readonly string[] {
+    return [...(this.#index(noun, index).ids.get(key) ?? [])];
+  }
+
+  count(noun: string, index: string, key: string): number {
+    return this.#index(noun, index).ids.get(key)?.size ?? 0;
+  }
+
+  due(now: number, limit = Number.POSITIVE_INFINITY): readonly Due[] {
+    const found: Due[] = [];
+    for (const due of this.#due) {
+      if (due.at > now || found.length >= limit) break;
+      found.push(due);
+    }
+    return found;
+  }
+
+  nextDue(after = Number.NEGATIVE_INFINITY): number | null {
+    return this.#due.first(({ at }) => at > after)?.at ?? null;
+  }
+
+  #index(noun: string, name: string): Index {
+    const index = this.#nouns.get(noun)?.indexes.get(name);
+    if (index === undefined) throw new Error(`noun ${noun} has no index ${name}`);
+    return index;
+  }
+}
+
+function reindex({ keysOf, ids }: Index, id: string, before: Stored | undefined, after: Stored | undefined): void {
+  const oldKeys = before === undefined ? [] : keysOf(before.row, id);
+  const newKeys = after === undefined ? [] : keysOf(after.row, id);
+  if (oldKeys.length === newKeys.length && oldKeys.every((key, i) => key === newKeys[i])) return;
+  for (const key of oldKeys) {
+    const found = ids.get(key);
+    found?.delete(id);
+    if (found?.size === 0) ids.delete(key);
+  }
+  for (const key of newKeys) {
+    let found = ids.get(key);
+    if (found === undefined) ids.set(key, (found = new SortedSet(compareText)));
+    found.add(id);
+  }
+}
+
+/** A time that is not finite counts as none: NaN has no place in an order, and would hide the times of other rows. */
+function dueTime({ due }: Indexed, stored: Stored | undefined): number | null {
+  const at = stored === undefined || due === undefined ? null : due(stored.row);
+  return Number.isFinite(at) ? at : null;
+}

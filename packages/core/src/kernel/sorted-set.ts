@@ -1,0 +1,69 @@
+/** An ordered set as a list of sorted chunks: a change is two binary searches and a shift within one chunk. */
+
+const chunkItemsMax = 256;
+
+export class SortedSet<T> {
+  size = 0;
+  readonly #compare: (a: T, b: T) => number;
+  /** None is empty. */
+  readonly #chunks: T[][] = [];
+
+  constructor(compare: (a: T, b: T) => number) {
+    this.#compare = compare;
+  }
+
+  add(item: T): void {
+    const [place, offset] = this.#seek((other) => this.#compare(other, item) >= 0);
+    const chunk = this.#chunks[place];
+    if (chunk === undefined) this.#chunks.push([item]);
+    else if (this.#holds(chunk, offset, item)) return;
+    else {
+      chunk.splice(offset, 0, item);
+      if (chunk.length > chunkItemsMax) this.#chunks.splice(place + 1, 0, chunk.splice(chunkItemsMax / 2));
+    }
+    this.size++;
+  }
+
+  delete(item: T): void {
+    const [place, offset] = this.#seek((other) => this.#compare(other, item) >= 0);
+    const chunk = this.#chunks[place];
+    if (chunk === undefined || !this.#holds(chunk, offset, item)) return;
+    chunk.splice(offset, 1);
+    if (chunk.length === 0) this.#chunks.splice(place, 1);
+    this.size--;
+  }
+
+  /** The first item that has `reached` a bound; all later items must have reached it too. */
+  first(reached: (item: T) => boolean): T | undefined {
+    const [place, offset] = this.#seek(reached);
+    return this.#chunks[place]?.[offset];
+  }
+
+  /** Ascending. The set must not change meanwhile. */
+  *[Symbol.iterator](): Iterator<T> {
+    for (const chunk of this.#chunks) yield* chunk;
+  }
+
+  /** Chunk and offset of {@link first}; the end of the last chunk when there is no such item. */
+  #seek(reached: (item: T) => boolean): readonly [number, number] {
+    const chunks = this.#chunks;
+    const found = lowerBound(chunks, (chunk) => reached(chunk.at(-1) as T));
+    const place = Math.min(found, chunks.length - 1);
+    return place < 0 ? [0, 0] : [place, lowerBound(chunks[place] as T[], reached)];
+  }
+
+  #holds(chunk: readonly T[], offset: number, item: T): boolean {
+    return offset < chunk.length && this.#compare(chunk[offset] as T, item) === 0;
+  }
+}
+
+function lowerBound<T>(items: readonly T[], reached: (item: T) => boolean): number {
+  let low = 0;
+  let high = items.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (reached(items[middle] as T)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
