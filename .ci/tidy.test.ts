@@ -98,7 +98,7 @@ describe("source files", () => {
         file === "packages/cli/src/aether.ts" ||
         file === "packages/node/src/aetherd.ts" ||
         /^packages\/cli\/src\/testing\/(fake-cloud|hosts-lab|hosts-guest)\.ts$/.test(file) ||
-        /^packages\/sim\/src\/(sim|soak|mutants\/(mutants|lives)|chaos\/chaos)\.ts$/.test(file),
+        /^packages\/sim\/src\/(sim|soak|mutants\/(mutants|run-seeds)|chaos\/chaos)\.ts$/.test(file),
     );
     const live = new Set(roots);
     const queue = [...roots];

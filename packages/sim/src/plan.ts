@@ -1,9 +1,9 @@
-/** What a seed draws once, before its life begins: the ranges of the fault model stand here, and nowhere else. */
+/** What a seed draws once, before its run begins: the ranges of the fault model stand here, and nowhere else. */
 import type { DeviceFaults } from "./disk/device.ts";
 import type { NetworkFaults } from "./net/network.ts";
 import { makeStream, type Stream } from "./world/stream.ts";
 
-/** Kinds of faults that can be taken out of a life one by one, to find the ones that matter. */
+/** Kinds of faults that can be taken out of a run one by one, to find the ones that matter. */
 export const faultKinds = [
   "loss",
   "repeat",
@@ -38,13 +38,13 @@ export const defects = ["lyingDisk", "staleReads", "forgetfulClients", "diceInRu
 export type Defect = (typeof defects)[number];
 
 /**
- * What a life dwells on. A third has no mood; the others have one thing happen far more often than the rest, because some
+ * What a run dwells on. A third has no workload profile; the others have one thing happen far more often than the rest, because some
  * faults show only where it meets itself: a half of the voters that elects, a write that ends when its entry is no more.
  */
-export const moods = ["elections", "slowDisks", "overwrites", "snapshots"] as const;
-export type Mood = (typeof moods)[number] | "pairs" | "changes" | "none";
+export const profiles = ["elections", "slowDisks", "overwrites", "snapshots"] as const;
+export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | "none";
 
-export interface LifeOptions {
+export interface RunOptions {
   readonly seed: number;
   /** Length of the safety phase in virtual milliseconds. */
   readonly forMs?: number;
@@ -66,7 +66,7 @@ export type PinnedPlan = Partial<Omit<Plan, "network" | "device">> & {
 /** Chances are per second of virtual time and, where that makes sense, per node. */
 export interface Plan {
   readonly seed: number;
-  readonly mood: Mood;
+  readonly profile: WorkloadProfile;
   readonly forMs: number;
   readonly members: number;
   readonly tickMs: number;
@@ -79,7 +79,7 @@ export interface Plan {
   readonly slowTimes: number;
   readonly partitionsPerS: number;
   readonly healsPerS: number;
-  /** Chance of a new leader to be cut off at once, together with one member that is the same all life long. */
+  /** Chance of a new leader to be cut off at once, together with one member that is the same for the whole run. */
   readonly pairs: number;
   readonly crashesPerS: number;
   readonly restartsPerS: number;
@@ -101,7 +101,7 @@ export interface Plan {
   readonly changesPerS: number;
   /** Chance of a leader to be asked for a change as soon as it leads, and for another while one is under way; no disk is lost then. */
   readonly changesInARow: number;
-  /** Chance that a life begins in the middle of a change. */
+  /** Chance that a run begins in the middle of a change. */
   readonly beginsWithChange: number;
   readonly fullDisksPerS: number;
   /** Connections between two processes that live are reset, and each takes the other for gone. */
@@ -142,27 +142,27 @@ const sizes = [1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 7];
 
 type Off = (kind: FaultKind, value: number) => number;
 
-/** The plan of a seed's life: what its mood asks for stands over what is drawn for all. */
-export function drawPlan(options: LifeOptions): Plan {
+/** The plan of a seed's run: what its workload profile asks for stands over what is drawn for all. */
+export function drawPlan(options: RunOptions): Plan {
   if (options.plan !== undefined) return pinned(options.plan, options.forMs);
   if (options.mixed === true) return withUpgrade(drawPlan({ ...options, mixed: false }), options.forMs);
   const { seed, without = [] } = options;
   const off: Off = (kind, value) => (without.includes(kind) ? 0 : value);
   const draw = makeStream(seed, "mood");
-  const mood: Mood = draw.chance(0.5) ? "none" : draw.pick(moods);
+  const profile: WorkloadProfile = draw.chance(0.5) ? "none" : draw.pick(profiles);
   const rare = { pairs: 0, changesInARow: 0, oldDisksAlone: off("partition", 0.4) };
   const plan: Plan = {
     ...drawCommon(options, off),
     ...drawRestores(seed, off),
     ...drawBackups(seed, off),
     ...rare,
-    mood: "none",
+    profile: "none",
   };
-  if (mood !== "none") return { ...plan, mood, ...inMood[mood](plan, draw, off) };
+  if (profile !== "none") return { ...plan, profile, ...inProfile[profile](plan, draw, off) };
   const pairs = makeStream(seed, "mood/pairs");
-  if (pairs.chance(0.2)) return { ...plan, mood: "pairs", ...inPairs(plan, pairs, off) };
+  if (pairs.chance(0.2)) return { ...plan, profile: "pairs", ...inPairs(plan, pairs, off) };
   const changes = makeStream(seed, "mood/changes");
-  return changes.chance(0.2) ? { ...plan, mood: "changes", ...inChanges(plan, changes, off) } : plan;
+  return changes.chance(0.2) ? { ...plan, profile: "changes", ...inChanges(plan, changes, off) } : plan;
 }
 
 function withUpgrade(plan: Plan, forMs: number | undefined): Plan {
@@ -177,7 +177,7 @@ function withUpgrade(plan: Plan, forMs: number | undefined): Plan {
   return { ...plan, forMs: forMs ?? length, upgrade };
 }
 
-/** Kinds of faults that came to be later do not reach into lives that were pinned earlier. */
+/** Kinds of faults that came to be later do not reach into runs that were pinned earlier. */
 function pinned(plan: PinnedPlan, forMs = plan.forMs): Plan {
   const quiet = drawPlan({ seed: plan.seed, without: faultKinds });
   const [network, device] = [
@@ -187,7 +187,7 @@ function pinned(plan: PinnedPlan, forMs = plan.forMs): Plan {
   return { ...quiet, ...plan, network, device, forMs: forMs ?? quiet.forMs };
 }
 
-const inMood: Readonly<Record<(typeof moods)[number], (plan: Plan, draw: Stream, off: Off) => Partial<Plan>>> = {
+const inProfile: Readonly<Record<(typeof profiles)[number], (plan: Plan, draw: Stream, off: Off) => Partial<Plan>>> = {
   /** Even numbers of voters that fall into equal halves, for long enough to elect twice. */
   elections: ({ network }, draw, off) => ({
     members: draw.pick([2, 4, 4, 4, 6]),
@@ -306,10 +306,10 @@ function drawBackups(seed: number, off: Off): Pick<Plan, "backupsPerS"> {
   return { backupsPerS: off("backup", draw.chance(0.3) ? draw.between(0.5, draw.pick([2, 10])) : 0) };
 }
 
-type NotCommon = "mood" | "pairs" | "changesInARow" | "oldDisksAlone" | "restorers" | "restoreEveryMs" | "backupsPerS";
+type NotCommon = "profile" | "pairs" | "changesInARow" | "oldDisksAlone" | "restorers" | "restoreEveryMs" | "backupsPerS";
 type Common = Omit<Plan, NotCommon>;
 
-function drawCommon({ seed, forMs, defect }: LifeOptions, off: Off): Common {
+function drawCommon({ seed, forMs, defect }: RunOptions, off: Off): Common {
   const draw = makeStream(seed, "plan");
   /** Some seeds are spared a fault altogether, so that others show alone. */
   const some = (kind: FaultKind, high: number): number => {
@@ -320,7 +320,7 @@ function drawCommon({ seed, forMs, defect }: LifeOptions, off: Off): Common {
   const heartbeatTicks = 1 + draw.below(3);
   const long = draw.between(8_000, 20_000);
   const lasts = makeStream(seed, "plan/length");
-  // Most of what goes wrong does so in the first seconds: many short lives find more than few long ones, which are had as well.
+  // Most of what goes wrong does so in the first seconds: many short runs find more than few long ones, which are had as well.
   const length = lasts.chance(0.85) ? lasts.between(1_500, 6_000) : long;
   const gone = makeStream(seed, "plan/gone");
   const late = makeStream(seed, "plan/later knobs");

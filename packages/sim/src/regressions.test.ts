@@ -2,13 +2,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { live } from "./life.ts";
+import { simulate } from "./simulation.ts";
 import { drawPlan } from "./plan.ts";
 import { readRegression, readRegressions, regressionsFolder, writeRegression } from "./regressions.ts";
 
-const pinnedLifeMs = 300_000;
+const pinnedRunMs = 300_000;
 
-describe("lives that were broken once", () => {
+describe("runs that were broken once", () => {
   const regressions = [...readRegressions()];
 
   it("are there", () => expect(regressions.length).toBeGreaterThan(0));
@@ -21,19 +21,19 @@ describe("lives that were broken once", () => {
         commit: expect.stringMatching(/^[0-9a-f]{40}/),
         rule: expect.any(String),
       });
-      const { violation } = await live({ seed: plan.seed, plan });
+      const { violation } = await simulate({ seed: plan.seed, plan });
       const again = `npm run sim -- --plan ${join(regressionsFolder, `${name}.json`)} --timeline`;
       expect({ violation, again }).toEqual({ violation: null, again });
     },
-    pinnedLifeMs,
+    pinnedRunMs,
   );
 });
 
 describe("a pinned plan", () => {
-  it("is the life that its seed drew", async () => {
+  it("is the run that its seed drew", async () => {
     const options = { seed: 33, forMs: 1_000 };
-    const drawn = await live(options);
-    expect(await live({ seed: 33, plan: JSON.parse(JSON.stringify(drawn.plan)) })).toEqual(drawn);
+    const drawn = await simulate(options);
+    expect(await simulate({ seed: 33, plan: JSON.parse(JSON.stringify(drawn.plan)) })).toEqual(drawn);
   });
 
   it("of an earlier day has none of the faults that came to be since", () => {

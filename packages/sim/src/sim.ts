@@ -1,17 +1,17 @@
-/** `npm run sim -- --seed N | --plan FILE [--timeline] [--for MS] [--without kind,kind]`: one life, told. */
+/** `npm run sim -- --seed N | --plan FILE [--timeline] [--for MS] [--without kind,kind]`: one run, told. */
 import { parseArgs } from "node:util";
-import { type Defect, defects, type FaultKind, faultKinds, type LifeOptions } from "./plan.ts";
-import { live, type LifeReport } from "./life.ts";
+import { type Defect, defects, type FaultKind, faultKinds, type RunOptions } from "./plan.ts";
+import { simulate, type RunReport } from "./simulation.ts";
 import { readRegression, writeRegression } from "./regressions.ts";
 import { commitOf } from "./soak/record.ts";
 import { runProgram } from "./program.ts";
 
 const usage = `usage: npm run sim -- --seed N [--mixed] [--timeline] [--for MS] [--without KIND,KIND] [--defect NAME] [--pin FILE]
        npm run sim -- --plan FILE [--timeline] [--for MS]
-  --seed N          which life to live: a whole number
+  --seed N          which run to simulate: a whole number
   --mixed           the first release forms the cluster, which is upgraded under the faults
-  --plan FILE       the life pinned in this file (packages/sim/regressions holds some)
-  --pin FILE        write the life's plan to this new file if it is broken, to be lived again when seeds have moved
+  --plan FILE       the run pinned in this file (packages/sim/regressions holds some)
+  --pin FILE        write the run's plan to this new file if it is broken, to be simulated again when seeds have moved
   --found TEXT      with --pin: what was wrong, for the next reader
   --timeline        print what happened, in virtual seconds
   --for MS          length of the part with faults, in virtual milliseconds
@@ -21,7 +21,7 @@ exit code: 0 nothing was wrong, 1 a rule was broken, 2 usage
 `;
 
 interface Options {
-  readonly life: LifeOptions;
+  readonly simulation: RunOptions;
   readonly timeline: boolean;
   readonly pin: string | undefined;
   readonly found: string;
@@ -51,7 +51,7 @@ function parse(): Options {
   for (const kind of without) if (!faultKinds.includes(kind as FaultKind)) throw new Error(`no fault is called ${kind}`);
   if (values.defect !== undefined && !defects.includes(values.defect as Defect))
     throw new Error(`no defect is called ${values.defect}`);
-  const life = {
+  const simulation = {
     seed,
     mixed: values.mixed,
     without: without as FaultKind[],
@@ -59,12 +59,12 @@ function parse(): Options {
     ...(forMs === undefined ? {} : { forMs }),
     ...(values.defect === undefined ? {} : { defect: values.defect as Defect }),
   };
-  return { life, timeline: values.timeline, pin: values.pin, found: values.found };
+  return { simulation, timeline: values.timeline, pin: values.pin, found: values.found };
 }
 
-function tell({ seed, plan, violation, virtualMs, steps, trace, counts }: LifeReport, tookMs: number): void {
+function tell({ seed, plan, violation, virtualMs, steps, trace, counts }: RunReport, tookMs: number): void {
   const { network, device, ...rest } = plan;
-  const out = [`seed ${seed}: ${(virtualMs / 1000).toFixed(1)} s lived in ${(tookMs / 1000).toFixed(1)} s, ${steps} steps`];
+  const out = [`seed ${seed}: ${(virtualMs / 1000).toFixed(1)} s simulated in ${(tookMs / 1000).toFixed(1)} s, ${steps} steps`];
   out.push(`trace ${trace.toString(16)}`, `plan ${JSON.stringify(rest)}`, `network ${JSON.stringify(network)}`);
   out.push(`disk ${JSON.stringify(device)}`);
   out.push(
@@ -78,7 +78,7 @@ function tell({ seed, plan, violation, virtualMs, steps, trace, counts }: LifeRe
 
 async function main(options: Options): Promise<number> {
   const began = performance.now();
-  const report = await live(options.life);
+  const report = await simulate(options.simulation);
   if (options.timeline) process.stdout.write(`${report.timeline.join("\n")}\n`);
   tell(report, performance.now() - began);
   if (report.violation === null) return 0;

@@ -1,28 +1,28 @@
 /**
- * `npm run soak -- --minutes M | --lives N`: life after life on all cores. The first that breaks a rule is made smaller, and
- * the command that lives it again is printed.
+ * `npm run soak -- --minutes M | --runs N`: run after run on all cores. The first that breaks a rule is made smaller, and
+ * the command that runs it again is printed.
  */
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import { live } from "./life.ts";
+import { simulate } from "./simulation.ts";
 import { writeBlock } from "./page.ts";
-import type { LifeOptions } from "./plan.ts";
+import type { RunOptions } from "./plan.ts";
 import { commandFor, shrink } from "./shrink.ts";
 import { commitOf, machineLine, putRecord, readRecords, soakPage, soakRecords } from "./soak/record.ts";
 import { Soak } from "./soak/soak.ts";
 import { runProgram } from "./program.ts";
 
-const usage = `usage: npm run soak -- [--minutes M] [--lives N] [--mixed] [--from SEED] [--cores N] [--keep-going] [--record FILE]
+const usage = `usage: npm run soak -- [--minutes M] [--runs N] [--mixed] [--from SEED] [--cores N] [--keep-going] [--record FILE]
        npm run soak -- --page
   --minutes M    how long
-  --lives N      how many; with --minutes, whichever is reached first
+  --runs N       how many; with --minutes, whichever is reached first
   --mixed        clusters that the first release forms, and that are upgraded under the faults
-  --from SEED    the first seed (default: from the time of day, so that every soak lives other lives)
-  --cores N      lives at a time (default: all cores)
-  --keep-going   do not end at the first broken life: list the seeds of all
-  --record FILE  add what was lived to this file (packages/sim/results/soak.json is the one that docs/trust.md shows)
+  --from SEED    the first seed (default: from the time of day, so that every soak tries other seeds)
+  --cores N      runs at a time (default: all cores)
+  --keep-going   do not end at the first broken run: list the seeds of all
+  --record FILE  add what was simulated to this file (packages/sim/results/soak.json is the one that docs/trust.md shows)
   --page         write the table of docs/trust.md from packages/sim/results/soak.json
-exit code: 0 every life was sound, 1 one was not, 2 usage. Ctrl-C ends it in order.
+exit code: 0 every run was sound, 1 one was not, 2 usage. Ctrl-C ends it in order.
 `;
 const tellMs = 30_000;
 /** The record is renewed so often, for a soak may be ended from outside. */
@@ -33,22 +33,23 @@ type Options = ReturnType<typeof parse>;
 function parse() {
   const text = { type: "string" } as const;
   const flag = { type: "boolean", default: false } as const;
-  const options = { minutes: text, lives: text, from: text, cores: text, record: text, "keep-going": flag, page: flag };
-  const { values } = parseArgs({ options: { ...options, mixed: flag } });
-  const whole = (name: "lives" | "from" | "cores", least: number, most: number, otherwise: number): number => {
+  const options = { minutes: text, runs: text, from: text, cores: text, record: text, "keep-going": flag, page: flag };
+  const { values } = parseArgs({ options: { ...options, mixed: flag, lives: text } });
+  if (values.lives !== undefined) values.runs ??= values.lives; // its name up to 0.2.0
+  const whole = (name: "runs" | "from" | "cores", least: number, most: number, otherwise: number): number => {
     const value = Number(values[name] ?? otherwise);
     if (value === otherwise || (Number.isSafeInteger(value) && value >= least && value <= most)) return value;
     throw new Error(`--${name} takes a whole number from ${least} to ${most}`);
   };
   const minutes = Number(values.minutes ?? Infinity);
   if (!(minutes > 0)) throw new Error("--minutes takes a number above 0");
-  const lives = whole("lives", 1, 1e12, Infinity);
-  if (minutes === Infinity && lives === Infinity && !values.page) throw new Error("say --minutes or --lives");
+  const runs = whole("runs", 1, 1e12, Infinity);
+  if (minutes === Infinity && runs === Infinity && !values.page) throw new Error("say --minutes or --runs");
   return {
     page: values.page,
     mixed: values.mixed,
     minutes,
-    lives,
+    runs,
     from: whole("from", 0, 1e15, Date.now()),
     cores: whole("cores", 1, 256, availableParallelism()),
     keepGoing: values["keep-going"],
@@ -56,7 +57,7 @@ function parse() {
   };
 }
 
-async function lived(options: Options): Promise<number> {
+async function simulated(options: Options): Promise<number> {
   const { record, ...rest } = options;
   const say = (text: string): boolean => process.stdout.write(`${text}\n`);
   const onBroken = ({ seed, message }: { readonly seed: number; readonly message: string }): void => {
@@ -89,23 +90,23 @@ async function lived(options: Options): Promise<number> {
   say(soak.progress());
   const [first] = soak.broken;
   if (first === undefined) {
-    say("every life was sound");
+    say("every run was sound");
     return 0;
   }
   if (!options.keepGoing) await tellSmaller({ seed: first.seed, mixed: options.mixed }, say);
   return 1;
 }
 
-async function tellSmaller(life: LifeOptions, say: (text: string) => void): Promise<void> {
+async function tellSmaller(simulation: RunOptions, say: (text: string) => void): Promise<void> {
   say("making it smaller …");
-  const broken = await live(life);
-  if (broken.violation === null) return say("lived again it is sound: the simulator itself is at fault");
-  const least = await shrink(life, broken, live);
+  const broken = await simulate(simulation);
+  if (broken.violation === null) return say("simulated again it is sound: the simulator itself is at fault");
+  const least = await shrink(simulation, broken, simulate);
   say(`${least.report.violation?.message}\nlive it again: ${commandFor(least.options)}`);
 }
 
 async function main(options: Options): Promise<number> {
-  if (!options.page) return lived(options);
+  if (!options.page) return simulated(options);
   await writeBlock("soak", "npm run soak -- --page", soakPage(await readRecords(soakRecords)));
   return 0;
 }

@@ -112,7 +112,7 @@ export interface StateDigest {
 }
 
 /** Where in the log a state is. */
-export interface Moment {
+export interface LogPosition {
   readonly index: Index;
   readonly term: number;
   /** Unix milliseconds of the last entry that says a time. */
@@ -127,7 +127,7 @@ export interface FrozenRow {
 }
 
 /** All rows of one moment, while entries are applied. To be closed, and before the store is. */
-export interface FrozenState extends Moment {
+export interface FrozenState extends LogPosition {
   /** Nouns one after the other, ids ascending by their bytes, at most 128 rows at a time; only of things ("noun/id") that `wanted` says. */
   rows(wanted?: (thing: string) => boolean): AsyncIterable<readonly FrozenRow[]>;
   close(): Promise<void>;
@@ -197,7 +197,7 @@ export interface EventStore {
   readonly checkpoints: readonly StateDigest[];
 
   /** What `world` is of, now. */
-  moment(): Moment;
+  moment(): LogPosition;
   /** Flushes, and keeps what was flushed to be read at leisure. */
   freeze(): Promise<FrozenState>;
 

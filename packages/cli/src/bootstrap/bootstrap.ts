@@ -16,7 +16,7 @@ import { discoverPeers, formConsensus, awaitLeader, initialiseStore } from "./fo
 import { restoreBackup, verifyBackup } from "./from-backup.ts";
 import { createIdentity, refuseImported } from "./identity.ts";
 import { readJournal, type Journal } from "./journal.ts";
-import { makerFor } from "./maker.ts";
+import { provisionerFor } from "./provisioner.ts";
 import { lookForCluster, preflight } from "./provision.ts";
 import { Steps, type Bootstrap, type Did } from "./steps.ts";
 import { verifyReadiness, type ReadyCluster } from "./verify.ts";
@@ -95,14 +95,14 @@ async function bootstrap(
   const plan = planInForce(file, steps.journal);
   const secret = await steps.run("resolve secrets", () => resolveSecret(plan, folder, shell));
   const cloud = await steps.run("preflight", () => judge(asked, shell, steps, plan, folder));
-  const maker = await makerFor(plan);
+  const provisioner = await provisionerFor(plan);
   const waitMs = asked.waitMs ?? (isLocalPlan(plan) ? localWaitMs : cloudWaitMs);
-  const b: Bootstrap = { shell, steps, plan, folder, provider: cloud, maker, secret, waitMs };
+  const b: Bootstrap = { shell, steps, plan, folder, provider: cloud, provisioner, secret, waitMs };
   try {
     const ready = await build(b, asked);
     return plan === file ? ready : { ...ready, ...(await differencesFound(ready, file, b)) };
   } catch (error) {
-    if (asked.rollback) await maker.rollBack(b);
+    if (asked.rollback) await provisioner.rollBack(b);
     throw error;
   }
 }
@@ -135,19 +135,19 @@ async function judge(
 ): Promise<Did<CloudProvider>> {
   const { cloud: settings, hosts } = plan;
   if (hosts !== undefined)
-    return (await import("../hosts/hosts-maker.ts")).preflightHosts({ plan, steps, folder, shell }, hosts, ignored);
+    return (await import("../hosts/hosts-provisioner.ts")).preflightHosts({ plan, steps, folder, shell }, hosts, ignored);
   if (settings === null) return preflight(plan, await providerFor(plan, folder, shell));
   const { preflightCloud } = await import("../cloud/cloud-preflight.ts");
   return preflightCloud({ plan, settings, journal: steps.journal, shell, ignored, warn: (text) => steps.warn(text) });
 }
 
 async function build(b: Bootstrap, { from }: Asked): Promise<ReadyCluster> {
-  const { steps, maker } = b;
+  const { steps, provisioner } = b;
   await steps.run("look for an existing cluster", () => lookForCluster(b, from));
   const backup = from === null ? null : await steps.run("verify the backup", () => verifyBackup(b, from));
   const decided = await steps.run("create identity", () => createIdentity(b, b.secret));
-  await steps.run("provision instances", () => maker.provision(b, decided));
-  const identity = await steps.run("start nodes", () => maker.start(b, decided));
+  await steps.run("provision instances", () => provisioner.provision(b, decided));
+  const identity = await steps.run("start nodes", () => provisioner.start(b, decided));
   const peers = await steps.run("discover peers", () => discoverPeers(b, identity));
   try {
     await steps.run("form consensus", () => formConsensus(b, identity, peers));

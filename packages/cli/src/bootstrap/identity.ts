@@ -26,7 +26,7 @@ export async function createIdentity(b: Bootstrap, secret: Redacted): Promise<Di
   const { steps, folder, plan, shell } = b;
   const found = steps.journal.identity;
   if (found === null) {
-    const nodes = await b.maker.chooseNodes(b);
+    const nodes = await b.provisioner.chooseNodes(b);
     await steps.write({ identity: { clusterId: randomBytes(16).toString("hex"), nodes } });
   }
   const identity = steps.journal.identity;

@@ -154,7 +154,7 @@ export async function failIfEnded(cloud: CloudProvider, cluster: string, names: 
 
 /**
  * Null when it answers, else what was heard. One that hangs up may be a machine that is becoming a node this moment: where it waited for
- * its maker, its daemon begins to listen.
+ * its provisioner, its daemon begins to listen.
  */
 async function hear(connection: Connection, address: string): Promise<string | null> {
   const api = connection.member(address);

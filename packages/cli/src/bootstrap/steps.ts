@@ -8,7 +8,7 @@ import { exit, Failure } from "../shell/failure.ts";
 import { stepProgress, type StepProgress } from "../shell/progress.ts";
 import type { Shell } from "../shell/shell.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
-import type { Maker } from "./maker.ts";
+import type { Provisioner } from "./provisioner.ts";
 import { readJournal, stepNames, stepNamesFromBackup, writeJournal, type Journal, type StepName } from "./journal.ts";
 
 /** What the steps from 4 on share. */
@@ -18,7 +18,7 @@ export interface Bootstrap {
   readonly plan: ClusterPlan;
   readonly folder: ClusterFolder;
   readonly provider: CloudProvider;
-  readonly maker: Maker;
+  readonly provisioner: Provisioner;
   /** The cluster secret. */
   readonly secret: Redacted;
   /** The longest wait in one step. */

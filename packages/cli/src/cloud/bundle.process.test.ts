@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { make as redact, value as reveal } from "effect/Redacted";
 import { expect, it } from "vitest";
-import { makeBirths } from "@aether/node/enrolment/birth";
-import { enrol } from "@aether/node/enrolment/enrol";
+import { makeJoins } from "@aether/node/enrolment/joins";
+import { enrol } from "@aether/node/enrolment/provisioner";
 import { freePort } from "@aether/node/testing/cluster-harness";
 import { openMachineRoom } from "@aether/node/testing/machine-room";
 import { bundleFiles } from "./bundle-files.ts";
@@ -24,7 +24,7 @@ it("the bundle makes a node of a machine that has nothing of ours", async () => 
   const room = await openMachineRoom({ folder: join(folder, "room"), entry: daemon, bundle });
   try {
     const nodePort = await freePort();
-    const births = await makeBirths({
+    const joins = await makeJoins({
       cluster,
       secret: redact("a-cluster-secret"),
       settings: { nodePort, bundleUrl: room.bundleUrl },
@@ -32,13 +32,13 @@ it("the bundle makes a node of a machine that has nothing of ours", async () => 
       daemon: { raft: {}, history: {}, backup: { enabled: false } },
       files: { backupToken: null, providerEnv: null },
     });
-    const { userData } = births.specOf({ node: "n1", attempt: 1, zone: "a", size: "s" });
+    const { userData } = joins.specOf({ node: "n1", attempt: 1, zone: "a", size: "s" });
     const address = `${room.boot({ id: "srv-1", name: "prod-n1", userData: reveal(userData) })}:${nodePort}`;
-    const identity = births.identityOf({ node: "n1", member: 1, advertise: address, seeds: [] });
-    const maker = { address, birth: births.birthOf({ node: "n1", attempt: 1 }), identity, withinMs: 60_000 };
-    expect(await enrol(maker)).toBe("enrolled");
+    const identity = joins.identityOf({ node: "n1", member: 1, advertise: address, seeds: [] });
+    const provisioner = { address, joinFile: joins.joinFileOf({ node: "n1", attempt: 1 }), identity, withinMs: 60_000 };
+    expect(await enrol(provisioner)).toBe("enrolled");
     // Only the daemon itself, its native modules loaded, answers with the certificate that it was given.
-    expect(await enrol(maker)).toBe("already");
+    expect(await enrol(provisioner)).toBe("already");
     const machine = room.machines.get("srv-1");
     const log = readFileSync(machine?.logFile ?? "", "utf8");
     expect(log).toContain("listening");

@@ -5,7 +5,7 @@ import { clusterLabels, labelKeys } from "@aether/cloud/labels";
 import { machineOf, zonesOf } from "@aether/cloud/machine";
 import type { CloudProvider, InstanceSpec, Labels, MachineSpec } from "@aether/cloud/provider";
 import type { CloudSettings } from "@aether/core/config/cloud-settings";
-import { makeBirths } from "@aether/node/enrolment/birth";
+import { makeJoins } from "@aether/node/enrolment/joins";
 import type { ClusterPlan } from "../bootstrap/cluster-plan.ts";
 import type { Journal } from "../bootstrap/journal.ts";
 import { provider } from "../cluster/provider-call.ts";
@@ -24,7 +24,7 @@ export interface PlannedMachine {
   readonly machine: MachineSpec;
   readonly labels: Labels;
   readonly userDataBytes: number;
-  /** As it would be sent, with dots for the ticket. */
+  /** As it would be sent, with dots for the join token. */
   readonly userData: string;
   /** Null when the vendor could not be asked. */
   readonly exists: boolean | null;
@@ -72,7 +72,7 @@ export async function plannedMachines(
   journal: Journal | null,
 ): Promise<readonly Omit<PlannedMachine, "exists">[]> {
   const clusterId = journal?.identity?.clusterId ?? null;
-  const births = await makeBirths({
+  const joins = await makeJoins({
     cluster: { id: clusterId ?? noId, name: plan.name },
     secret: noSecret,
     settings,
@@ -87,14 +87,14 @@ export async function plannedMachines(
     const place = machine ?? first;
     if (place === undefined) throw new Error("there is always a place");
     const tried = machine?.attempt ?? 1;
-    const spec = births.specOf({ node, attempt: tried, zone: place.zone, size: place.size });
-    const ticket = reveal(births.birthOf({ node, attempt: tried }).ticket);
-    return { node, attempt: tried, ...shownSpec(spec, ticket, clusterId) };
+    const spec = joins.specOf({ node, attempt: tried, zone: place.zone, size: place.size });
+    const token = reveal(joins.joinFileOf({ node, attempt: tried }).token);
+    return { node, attempt: tried, ...shownSpec(spec, token, clusterId) };
   });
 }
 
-function shownSpec(spec: InstanceSpec, ticket: string, clusterId: string | null) {
-  if (spec.machine === undefined) throw new Error("a birth in a cloud has a machine");
+function shownSpec(spec: InstanceSpec, token: string, clusterId: string | null) {
+  if (spec.machine === undefined) throw new Error("an instance in a cloud has a machine");
   const text = reveal(spec.userData);
   const drawn =
     clusterId === null ? { [labelKeys.clusterId]: "(drawn when it is made)", "aether-spec": "(a digest of all this)" } : {};
@@ -103,7 +103,7 @@ function shownSpec(spec: InstanceSpec, ticket: string, clusterId: string | null)
     machine: spec.machine,
     labels: { ...bookedLabels(spec), ...drawn },
     userDataBytes: Buffer.byteLength(text),
-    userData: text.replaceAll(ticket, "…"),
+    userData: text.replaceAll(token, "…"),
   };
 }
 

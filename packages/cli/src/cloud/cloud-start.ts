@@ -4,8 +4,8 @@ import { clusterLabels, labelKeys } from "@aether/cloud/labels";
 import { reachableAt } from "@aether/cloud/machine";
 import type { Instance } from "@aether/cloud/provider";
 import { parseAddress } from "@aether/core/kernel/address";
-import type { Births } from "@aether/node/enrolment/birth";
-import { enrol, EnrolmentFailed } from "@aether/node/enrolment/enrol";
+import type { Joins } from "@aether/node/enrolment/joins";
+import { enrol, EnrolmentFailed } from "@aether/node/enrolment/provisioner";
 import { contextFor, type Identity } from "../bootstrap/identity.ts";
 import { dialOf, type JournalNode } from "../bootstrap/journal.ts";
 import { caFile } from "../identity/pki.ts";
@@ -27,7 +27,7 @@ const addressEveryMs = 2_000;
 const listedWithinMs = 60_000;
 
 /** Each machine is dialled by this computer: nothing of it needs to reach out. */
-export async function startMachines(b: Bootstrap, decided: Identity, births: Births): Promise<Did<Identity>> {
+export async function startMachines(b: Bootstrap, decided: Identity, joins: Joins): Promise<Did<Identity>> {
   const { formed } = b.steps.journal;
   await learnAddresses(b, decided);
   const identity = await identityNow(b, decided);
@@ -37,7 +37,7 @@ export async function startMachines(b: Bootstrap, decided: Identity, births: Bir
     const waiting = new Set(identity.nodes.map(({ name }) => name));
     await sideBySide(identity.nodes, async (node) => {
       b.steps.say(`enrolling ${[...waiting].join(", ")}`);
-      if ((await enrolNode(b, births, node, seeds)) === "enrolled") enrolled += 1;
+      if ((await enrolNode(b, joins, node, seeds)) === "enrolled") enrolled += 1;
       waiting.delete(node.name);
     });
   }
@@ -52,12 +52,12 @@ export async function startMachines(b: Bootstrap, decided: Identity, births: Bir
   return { result: identity, detail: `answers from ${counted(identity.nodes.length, "daemon")}${words}` };
 }
 
-async function enrolNode(b: Bootstrap, births: Births, node: JournalNode, seeds: Parameters<Births["identityOf"]>[0]["seeds"]) {
+async function enrolNode(b: Bootstrap, joins: Joins, node: JournalNode, seeds: Parameters<Joins["identityOf"]>[0]["seeds"]) {
   const { name, member, address } = node;
-  const birth = births.birthOf({ node: name, attempt: node.machine?.attempt ?? 1 });
-  const identity = births.identityOf({ node: name, member, advertise: address, seeds });
+  const joinFile = joins.joinFileOf({ node: name, attempt: node.machine?.attempt ?? 1 });
+  const identity = joins.identityOf({ node: name, member, advertise: address, seeds });
   try {
-    return await enrol({ address: dialOf(node), birth, identity, withinMs: b.waitMs });
+    return await enrol({ address: dialOf(node), joinFile, identity, withinMs: b.waitMs });
   } catch (error) {
     if (!(error instanceof EnrolmentFailed)) throw error;
     throw new Failure(error.fault === "unreachable" ? exit.notReady : exit.failed, error.message, hints[error.fault]);

@@ -42,10 +42,10 @@ export interface Scaling {
   /** As last written; null on a computer that did not make the cluster, which then is in a cloud. */
   journal: Journal | null;
   /** With provider hosts. */
-  hosts?: NodeMaker;
+  hosts?: NodeProvisioner;
 }
 
-export interface NodeMaker {
+export interface NodeProvisioner {
   /** Resolves when the node that the cluster expects is on duty. */
   add(row: NodeAnswer): Promise<void>;
   /** Of a node that has left. */

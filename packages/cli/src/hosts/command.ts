@@ -19,7 +19,7 @@ import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
 import { onHosts, openHosts } from "./access.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
-import { makeHostsMaker } from "./hosts-maker.ts";
+import { makeHostsProvisioner } from "./hosts-provisioner.ts";
 
 export const run: Run = async (call, shell) => {
   const file = call.text("config") ?? (call.text("context") === undefined && existsSync(fileDefault) ? fileDefault : undefined);
@@ -77,6 +77,9 @@ async function decideIdentity(plan: ClusterPlan, host: string, shell: Shell): Pr
     await steps.open(plan, folder);
     const { result: secret } = await resolveSecret(plan, folder, shell);
     const provider = await providerFor(plan, folder, shell);
-    await createIdentity({ shell, steps, plan, folder, provider, secret, maker: makeHostsMaker(hosts), waitMs: 0 }, secret);
+    await createIdentity(
+      { shell, steps, plan, folder, provider, secret, provisioner: makeHostsProvisioner(hosts), waitMs: 0 },
+      secret,
+    );
   });
 }

@@ -6,8 +6,8 @@ import { writeFile } from "@aether/cloud/hosts/scripts";
 import { readIfThere } from "@aether/cloud/local/durable-file";
 import type { InstanceSpec } from "@aether/cloud/provider";
 import type { Host } from "@aether/core/config/hosts-settings";
-import { makeBirths, type Births } from "@aether/node/enrolment/birth";
-import { enrol, EnrolmentFailed } from "@aether/node/enrolment/enrol";
+import { makeJoins, type Joins } from "@aether/node/enrolment/joins";
+import { enrol, EnrolmentFailed } from "@aether/node/enrolment/provisioner";
 import { parseBundleUrl } from "@aether/node/enrolment/start-script";
 import { readUserData, userDataFor } from "@aether/node/enrolment/user-data";
 import type { Journal, JournalNode } from "../bootstrap/journal.ts";
@@ -18,39 +18,39 @@ import { hostOfNode } from "./placement.ts";
 
 export class Installer {
   readonly #hosts: HostInstances;
-  readonly #births: Births;
+  readonly #joins: Joins;
 
-  private constructor(hosts: HostInstances, births: Births) {
+  private constructor(hosts: HostInstances, joins: Joins) {
     this.#hosts = hosts;
-    this.#births = births;
+    this.#joins = joins;
   }
 
   static async open(hosts: HostInstances, journal: Journal, folder: ClusterFolder, secret: Redacted): Promise<Installer> {
     if (journal.identity === null) throw new Error("a cluster has its identity before it has nodes");
     const { raft, history, backup } = journal.settings;
     const token = backup?.remoteToken === true ? await readIfThere(folder.backupToken) : null;
-    const births = await makeBirths({
+    const joins = await makeJoins({
       cluster: { id: journal.identity.clusterId, name: journal.name },
       secret,
       settings: hosts.options.settings,
       daemon: { raft, history, ...(backup === undefined ? {} : { backup: { ...backup, remoteToken: null } }) },
       files: { backupToken: token === null ? null : redact(token.trim()), providerEnv: null },
     });
-    return new Installer(hosts, births);
+    return new Installer(hosts, joins);
   }
 
   /** Its user data is a script that does what cloud-init would. Only a host without a login fetches from `bundle_url`. */
   specOf(node: JournalNode): InstanceSpec {
     const { settings } = this.#hosts.options;
     const bundle = hostOfNode(settings, node).login === null ? parseBundleUrl(settings.bundleUrl ?? "") : null;
-    const { write_files: files, runcmd } = readUserData(userDataFor(this.#births.birthOf(attemptOf(node)), bundle));
+    const { write_files: files, runcmd } = readUserData(userDataFor(this.#joins.joinFileOf(attemptOf(node)), bundle));
     const script = [
       ...files.map(({ path, permissions, content }) => `if [ ! -e ${path} ]; then ${writeFile(path, permissions, content)}fi`),
       ...runcmd.map((words) => words.map(quoted).join(" ")),
       // After a power cut the node must start again, also where /etc is on another disk than its data.
       "sync /etc /etc/aether /etc/systemd/system /etc/systemd/system/multi-user.target.wants",
     ];
-    const spec = this.#births.specOf({ ...attemptOf(node), zone: "", size: "" });
+    const spec = this.#joins.specOf({ ...attemptOf(node), zone: "", size: "" });
     return { ...spec, address: node.address, userData: redact(script.join("\n")) };
   }
 
@@ -63,10 +63,10 @@ export class Installer {
   async enrol(node: JournalNode, nodes: readonly JournalNode[], withinMs: number): Promise<"enrolled" | "already"> {
     const host = hostOfNode(this.#hosts.options.settings, node);
     const seeds = nodes.map(({ name, member, address }) => ({ name, member, address }));
-    const gift = this.#births.identityOf({ node: node.name, member: node.member, advertise: node.address, seeds });
-    const identity = { ...gift, configuration: { ...gift.configuration, routes: host.routes } };
+    const joinBundle = this.#joins.identityOf({ node: node.name, member: node.member, advertise: node.address, seeds });
+    const identity = { ...joinBundle, configuration: { ...joinBundle.configuration, routes: host.routes } };
     try {
-      return await enrol({ address: host.address, birth: this.#births.birthOf(attemptOf(node)), identity, withinMs });
+      return await enrol({ address: host.address, joinFile: this.#joins.joinFileOf(attemptOf(node)), identity, withinMs });
     } catch (error) {
       if (!(error instanceof EnrolmentFailed)) throw error;
       throw new Failure(error.fault === "unreachable" ? exit.notReady : exit.failed, error.message, await this.#hintFor(host));

@@ -1,7 +1,7 @@
 /** The part of `aether cluster scale` that installs on hosts and removes from them. */
 import type { Host } from "@aether/core/config/hosts-settings";
 import { viewCluster } from "../cluster/members.ts";
-import type { NodeMaker, Scaling } from "../cluster/scale.ts";
+import type { NodeProvisioner, Scaling } from "../cluster/scale.ts";
 import type { NodeAnswer } from "../context/api.ts";
 import { followNode } from "../node/row.ts";
 import type { Invocation } from "../shell/command.ts";
@@ -14,7 +14,7 @@ export async function prepareScale(
   call: Invocation,
   size: number,
   present: readonly NodeAnswer[],
-): Promise<NodeMaker> {
+): Promise<NodeProvisioner> {
   const { connection, shell, withinMs, say } = s;
   const cluster = await HostsCluster.open(connection.context.cluster.name, shell, say);
   const rowOf = (name: string): NodeAnswer | undefined => present.find((row) => row.name === name);

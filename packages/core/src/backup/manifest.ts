@@ -1,4 +1,4 @@
-/** `manifest.json` of a commit: of which cluster and moment it is, in which versions it was written, and a hash over all that is wanted. */
+/** `manifest.json` of a commit: of which cluster and log position it is, in which versions it was written, and a hash over all that is wanted. */
 import { canonicalJson } from "../kernel/canonical-json.ts";
 import { BackupFault } from "./thing-files.ts";
 

@@ -74,7 +74,7 @@ describe("a thing's file", () => {
     for (const [where, what] of refused) expect(() => parseThing(registry, where, what), what).toThrow(BackupFault);
   });
 
-  it("beside it says of which moment its row is, and nothing else does", () => {
+  it("beside it says of which log position its row is, and nothing else does", () => {
     const n2 = readyCluster(3).world.get("node", "n2")!;
     const { path, text } = filesOf(noun("node"), n2)[1]!;
     const { id, version, index, at } = n2;

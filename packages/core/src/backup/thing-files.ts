@@ -71,7 +71,7 @@ export function parseThing(registry: Registry, path: string, text: string): Want
 export function parseObserved(registry: Registry, path: string, text: string): ObservedThing {
   const { noun, id, version, index, at, observed, ...more } = fieldsOf(registry, path, text);
   if (!isWhole(version) || !isWhole(index) || !isWhole(at) || Object.keys(more).length > 0)
-    throw new BackupFault(`${path} does not say of which moment its row is`);
+    throw new BackupFault(`${path} does not say of which log position its row is`);
   return { noun, id, version, index, at, observed };
 }
 

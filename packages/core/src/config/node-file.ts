@@ -7,7 +7,7 @@ import { Address, between, ClusterId, ClusterName, MemberId, NodeName } from "..
 import { backupDefaults, backupRanges, remoteCaGrammar, remoteGrammar, remoteUserGrammar } from "./backup-settings.ts";
 import { keepDefault, keepRange, raftDefaults, raftRanges, timingFault } from "./raft-timing.ts";
 
-const Seat = Schema.Struct({ name: NodeName, member: MemberId, address: Address });
+const PeerAddress = Schema.Struct({ name: NodeName, member: MemberId, address: Address });
 const seedsMax = 64;
 
 const matching = (pattern: RegExp, expected: string) => Schema.String.check(Schema.isPattern(pattern, { expected }));
@@ -59,7 +59,7 @@ export const NodeFile = Schema.Struct({
   advertise: Address,
   dataDir: Path,
   /** Whom to ask first; may include this node itself. */
-  seeds: Schema.Array(Seat).check(Schema.isMaxLength(seedsMax, { expected: `at most ${seedsMax} seeds` })),
+  seeds: Schema.Array(PeerAddress).check(Schema.isMaxLength(seedsMax, { expected: `at most ${seedsMax} seeds` })),
   /** Where this node dials instead of an address that a member advertises: behind NAT, or through a proxy. */
   routes: orDefault(Schema.Record(Address, Address).check(Schema.isMaxProperties(seedsMax)), {}),
   /** Written only by a person, and wins over `routes` and the cluster's configuration: it mends a route while there is no quorum. */

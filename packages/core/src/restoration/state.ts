@@ -5,7 +5,7 @@
 import type { DomainEvent, EventContext } from "../kernel/event.ts";
 import type { ChangingThing } from "./planned-world.ts";
 
-/** Where the restored state comes from: the commit of a backup, if it is one, and the moment that it is of. */
+/** Where the restored state comes from: the commit of a backup, if it is one, and the log position that it is of. */
 export interface RestoreSource {
   readonly commit: string | null;
   /** Index of the log that the restored state is of; of the cluster that was backed up. */

@@ -1,4 +1,4 @@
-/** Plans of restores and restores, as the API offers them: from a commit, or from any moment that the log can still give. */
+/** Plans of restores and restores, as the API offers them: from a commit, or from any position that the log can still give. */
 import type * as shapes from "@aether/core/api/backup-shapes";
 import { thingsLimitDefault } from "@aether/core/api/backup-shapes";
 import { chosenBy } from "@aether/core/backup/plan";
@@ -7,12 +7,12 @@ import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { World } from "@aether/core/kernel/world";
 import type { RestoreSource } from "@aether/core/restoration/state";
 import type { BackupReader } from "@aether/store/backup/backup-reader";
-import { indexAt, worldAt } from "@aether/store/backup/moment";
+import { indexAt, worldAt } from "@aether/store/backup/world-at";
 import { stretchAt, type Stretch } from "@aether/store/backup/times-ahead";
 import { readTurns } from "@aether/store/turns";
 import { readPoint, type Asked } from "../gateway/operations.ts";
 import { clientOf } from "../gateway/stream-session.ts";
-import type { Found } from "./last-moment.ts";
+import type { Found } from "./last-replay.ts";
 import { commitNamed, reading, upToDate, type BackupDeps } from "./operations.ts";
 import { planSummary } from "./plan-answer.ts";
 import { RestoreRunner, type RestorePlan, type Submit } from "./restore-runner.ts";
@@ -81,12 +81,12 @@ async function find(d: BackupDeps, reader: BackupReader, asked: Asking): Promise
   const { commit, atIndex, atTime } = asked;
   if ([commit, atIndex, atTime].filter((one) => one !== undefined).length > 1)
     return reject("invalid", "a restore is of a commit, of an index or of a time", "give one of them");
-  if (atIndex !== undefined) return atMoment(d, reader, atIndex);
+  if (atIndex !== undefined) return atPosition(d, reader, atIndex);
   if (atTime === undefined) return ofCommit(d, reader, commit ?? "HEAD");
   const stretch = await stretchAt(d.store, atTime, d.clock());
   if (stretch !== null) return timeSaysNothing(atTime, stretch);
   const index = await indexAt(d.store, atTime);
-  if (index !== null) return atMoment(d, reader, index);
+  if (index !== null) return atPosition(d, reader, index);
   const message = `the log does not reach back to ${new Date(atTime).toISOString()}`;
   return reject("compacted", message, "aether backup list shows the commits of earlier times");
 }
@@ -108,20 +108,20 @@ async function ofCommit(d: BackupDeps, reader: BackupReader, name: string): Prom
   return { source: { commit, index, at }, things };
 }
 
-async function atMoment(d: BackupDeps, reader: BackupReader, index: number): Promise<Found | Rejection> {
+async function atPosition(d: BackupDeps, reader: BackupReader, index: number): Promise<Found | Rejection> {
   const { registry, store } = d;
   const kept = d.backups.moments.take(index);
   if (kept !== null) return kept;
-  let moment = await worldAt({ registry, store, reader }, index);
-  if (!moment.ok) {
+  let past = await worldAt({ registry, store, reader }, index);
+  if (!past.ok) {
     await upToDate(d, reader, `index ${index}`);
-    moment = await worldAt({ registry, store, reader }, index);
+    past = await worldAt({ registry, store, reader }, index);
   }
-  if (!moment.ok) {
-    const ranges = moment.ranges.map(({ from, to }) => `${from} to ${to}`).join(", ");
-    return reject("compacted", moment.why, ranges === "" ? "no moment can be had" : `what can be had: ${ranges}`);
+  if (!past.ok) {
+    const ranges = past.ranges.map(({ from, to }) => `${from} to ${to}`).join(", ");
+    return reject("compacted", past.why, ranges === "" ? "no log position can be had" : `what can be had: ${ranges}`);
   }
-  return { source: { commit: null, index: moment.index, at: moment.at }, things: await wantedOf(d, moment.world) };
+  return { source: { commit: null, index: past.index, at: past.at }, things: await wantedOf(d, past.world) };
 }
 
 async function wantedOf({ registry }: BackupDeps, world: World): Promise<WantedThing[]> {

@@ -27,7 +27,7 @@ import type { PeerCopy } from "./copies.ts";
 import { backupFault } from "./fault.ts";
 import { BackupKeeper } from "./keeper.ts";
 import type { PeerRepositories } from "./peer-repository.ts";
-import { LastMoment } from "./last-moment.ts";
+import { LastReplay } from "./last-replay.ts";
 import { Pusher } from "./pusher.ts";
 import { RepositoryHome } from "./repository-home.ts";
 
@@ -54,7 +54,7 @@ export interface BackupService {
   /** Null when this member's repository holds what was recorded last; else what it lacks, after at most `withinMs` of fetching it. */
   newest(withinMs: number): Promise<Behind | null>;
   /** What was planned last. */
-  readonly moments: LastMoment;
+  readonly moments: LastReplay;
   /** Requests that read the repository at the moment. */
   readonly readings: Set<symbol>;
   /** From this member, whoever leads. Call only with a remote. */
@@ -76,7 +76,7 @@ export function startBackups(p: BackupServiceParts): BackupService {
   const { onLeader, anywhere } = submittersOf(p);
   const tidier = new Tidier(home, () => cutOf(p, home), log);
   const ending = new AbortController();
-  const moments = new LastMoment();
+  const moments = new LastReplay();
   const pusher = new Pusher({
     cluster,
     remote: settings.remote,

@@ -22,7 +22,7 @@ describe("whether a member still belongs", () => {
     expect(judgeDeparture(7, at(0, []), [at(30, [1, 2, 3], row(3, true))]).v).toBe("belongs");
   });
 
-  it("was forgotten only if somebody ahead of it has no row and no seat for it", () => {
+  it("was forgotten only if somebody ahead of it has no row and no peer address for it", () => {
     const own = at(10, [1, 2, 3], row(3));
     expect(judgeDeparture(3, own, [at(30, [1, 2])])).toMatchObject({ v: "removed" });
     expect(judgeDeparture(3, own, [at(9, [1, 2])]).v).toBe("belongs");

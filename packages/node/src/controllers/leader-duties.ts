@@ -15,7 +15,7 @@ import type { Answer } from "@aether/store/types";
 import type { Log } from "../process/log.ts";
 import type { ClusterClock } from "../member/cluster-clock.ts";
 import type { RunningMember } from "../member/member.ts";
-import { settledLevel, type LevelNotes } from "../member/levels.ts";
+import { settledLevel, type LevelStatus } from "../member/levels.ts";
 import { checkpointDue, type CheckpointPace, checkpointStatement } from "./checkpoint.ts";
 import { makeContactClock, type ContactClock } from "./contact.ts";
 import { makeMembershipKeeper, type MembershipKeeper } from "./membership.ts";
@@ -34,9 +34,9 @@ export interface LeaderDutiesOptions {
   /** Milliseconds since a member's last word; null before the first. */
   readonly heardAgoMs: (member: NodeId) => number | null;
   /** What the others said in the newest round. */
-  readonly heard: () => readonly LevelNotes[];
+  readonly heard: () => readonly LevelStatus[];
   /** What this member says of itself. Without it the feature level is not raised. */
-  readonly own?: () => Pick<LevelNotes, "uptimeMs" | "upgrading">;
+  readonly own?: () => Pick<LevelStatus, "uptimeMs" | "upgrading">;
   /** How long all members run before the feature level rises. Default: a day. */
   readonly settledMs?: number;
   /** What entries are dated by, and how far this computer's own clock is off. */

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import type { Log } from "../process/log.ts";
-import type { PeerNotes } from "../member/peer-notes.ts";
+import type { PeerStatus } from "../member/peer-status.ts";
 import type { Gateway } from "../gateway/gateway.ts";
 
 export interface OwnAddressOptions {
@@ -12,7 +12,7 @@ export interface OwnAddressOptions {
   readonly member: number;
   /** Where it listens, as others reach it. */
   readonly advertise: string;
-  readonly ownRow: () => PeerNotes["nodes"][number] | undefined;
+  readonly ownRow: () => PeerStatus["nodes"][number] | undefined;
   readonly gateway: Pick<Gateway, "settle">;
   readonly log: Log;
 }

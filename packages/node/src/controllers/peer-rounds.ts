@@ -1,11 +1,11 @@
 /**
- * Once a second each member hears the others' notes: it learns floors, compares digests, and finds out whether it still
+ * Once a second each member hears the others' peer statuses: it learns watermarks, compares digests, and finds out whether it still
  * belongs. Rounds never overlap, and a round that hears nobody changes nothing.
  */
 import type { CoreStatus, NodeId } from "@aether/raft/types";
 import type { EventStore } from "@aether/store/types";
-import { floorsOfLeader, type Floors } from "../member/floors.ts";
-import type { PeerNotes } from "../member/peer-notes.ts";
+import { watermarksOfLeader, type Watermarks } from "../member/watermarks.ts";
+import type { PeerStatus } from "../member/peer-status.ts";
 import { judgeDeparture, type Departure, type Standing } from "./departure.ts";
 import { judgeDigests, type DigestVerdict } from "./digests.ts";
 
@@ -16,11 +16,11 @@ export interface PeerRoundsOptions {
   readonly build: string;
   readonly store: EventStore;
   readonly status: () => CoreStatus;
-  readonly floors: Floors;
+  readonly floors: Watermarks;
   /** What others say now; silence is left out. */
-  readonly ask: () => Promise<readonly PeerNotes[]>;
+  readonly ask: () => Promise<readonly PeerStatus[]>;
   /** All that was heard in one round. */
-  readonly onHeard: (notes: readonly PeerNotes[]) => void;
+  readonly onHeard: (statuses: readonly PeerStatus[]) => void;
   /** This node's own row. */
   readonly ownRow: () => Standing["row"];
   readonly onAlone: (verdict: Extract<DigestVerdict, { v: "alone" }>) => void;
@@ -49,10 +49,10 @@ export function startPeerRounds(o: PeerRoundsOptions): () => void {
 
 /** One round: ask, learn, judge. Does nothing more once `stopped`. */
 export async function runRound(o: PeerRoundsOptions, stopped: () => boolean): Promise<void> {
-  const notes = await o.ask();
+  const statuses = await o.ask();
   if (stopped()) return;
-  o.onHeard(notes);
-  raiseFloors(o, notes);
+  o.onHeard(statuses);
+  raiseWatermarks(o, statuses);
   await o.floors.save();
   if (stopped()) return;
   const { voters, learners } = o.store.membership;
@@ -60,21 +60,22 @@ export async function runRound(o: PeerRoundsOptions, stopped: () => boolean): Pr
   const departure = judgeDeparture(
     o.member,
     own,
-    notes.filter((n) => n.initialised).map((n) => standingOf(n, o.node)),
+    statuses.filter((n) => n.initialised).map((n) => standingOf(n, o.node)),
   );
   if (departure.v !== "belongs") return o.onDeparture(departure);
-  const alike = notes.filter((n) => n.build === o.build);
+  const alike = statuses.filter((n) => n.build === o.build);
   const verdict = judgeDigests({ member: o.member, checkpoints: o.store.checkpoints }, alike, voters);
   if (verdict.v === "alone") o.onAlone(verdict);
 }
 
 /** What this member knows as leader, and what the others know of everybody. */
-function raiseFloors(o: Pick<PeerRoundsOptions, "floors" | "status">, notes: readonly PeerNotes[]): void {
-  for (const [member, floor] of floorsOfLeader(o.status())) o.floors.raise(member, floor);
-  for (const note of notes) for (const [member, floor] of Object.entries(note.floors)) o.floors.raise(Number(member), floor);
+function raiseWatermarks(o: Pick<PeerRoundsOptions, "floors" | "status">, statuses: readonly PeerStatus[]): void {
+  for (const [member, watermark] of watermarksOfLeader(o.status())) o.floors.raise(member, watermark);
+  for (const peer of statuses)
+    for (const [member, watermark] of Object.entries(peer.floors)) o.floors.raise(Number(member), watermark);
 }
 
-const standingOf = (n: PeerNotes, node: string): Standing => ({
+const standingOf = (n: PeerStatus, node: string): Standing => ({
   applied: n.applied,
   members: [...n.voters, ...n.learners],
   row: n.nodes.find((row) => row.name === node),

@@ -9,7 +9,7 @@ import { LogTail } from "../process/log-tail.ts";
 import { prepareAetherd, type Aetherd } from "./aetherd-process.ts";
 import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
 import { makeLog } from "../process/log.ts";
-import { memberAnswer, ownNotes } from "./own-notes.ts";
+import { memberAnswer, ownStatus } from "./own-status.ts";
 
 const cluster = { id: "00112233445566778899aabbccddeeff", name: "test" };
 
@@ -75,7 +75,7 @@ describe("a daemon's life, without its face", () => {
     const d = await make();
     const life = d.live();
     await until(d, "waiting");
-    expect(ownNotes(d)).toMatchObject({ member: 0, initialised: false });
+    expect(ownStatus(d)).toMatchObject({ member: 0, initialised: false });
     const made = await Promise.all([d.bootstrap(bootstrap), d.bootstrap(bootstrap), d.bootstrap(bootstrap)]);
     expect(made.map((m) => ("created" in m ? m.created : m.reason)).filter((created) => created === true)).toEqual([true]);
     await life;
@@ -95,7 +95,7 @@ describe("a daemon's life, without its face", () => {
     await again.end(exitCodes.done, "again");
   });
 
-  it("retires a folder whose rows reach beyond its log, and waits to be taken in", async () => {
+  it("retires a folder whose rows reach beyond its log, and waits to join", async () => {
     const run = async (): Promise<Aetherd> => {
       const d = await make();
       const life = d.live();

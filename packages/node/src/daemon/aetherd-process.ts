@@ -1,5 +1,5 @@
 /**
- * The life of one daemon: it opens its folder or waits for one, has others vouch for it, runs a member, and ends. What it
+ * The life of one daemon: it opens its folder or waits for one, passes the rejoin check, runs a member, and ends. What it
  * is doing at any time is its phase; the HTTPS server is open from the first moment to the last.
  */
 import { join } from "node:path";
@@ -18,12 +18,12 @@ import { MemberCertificate } from "../identity/member-certificate.ts";
 import { Revocations } from "../identity/revocations.ts";
 import { clientTls, type TlsMaterial } from "../identity/tls.ts";
 import { ClusterClock } from "../member/cluster-clock.ts";
-import { openFloors, type Floors } from "../member/floors.ts";
+import { openWatermarks, type Watermarks } from "../member/watermarks.ts";
 import { startMember } from "../member/member.ts";
 import { makePeerHttp, type PeerHttp } from "../member/peer-http.ts";
-import { gatherNotes, type HeardNotes, type PeerNotes } from "../member/peer-notes.ts";
-import { readSeats, type Seat } from "../member/seats.ts";
-import { awaitVouchers } from "../member/vouching.ts";
+import { gatherStatuses, type HeardStatus, type PeerStatus } from "../member/peer-status.ts";
+import { readPeerAddresses, type PeerAddress } from "../member/peer-addresses.ts";
+import { awaitRejoinCheck } from "../member/rejoin-check.ts";
 import { followCluster } from "../release/follow.ts";
 import { MemberReleases } from "../release/member-releases.ts";
 import { makeRefusalLedger, type RefusalLedger } from "../gateway/refusals.ts";
@@ -40,7 +40,7 @@ import { makePeerLog } from "./peer-log.ts";
 import type { Phase } from "./phase.ts";
 import { clusterRow, standingOf } from "../member/rows.ts";
 import { startServices } from "./services.ts";
-import { askToBeTakenIn } from "./take-in.ts";
+import { askToJoin } from "./join.ts";
 import { version } from "../process/version.ts";
 
 type Usable = Extract<FolderFound, { v: "usable" }>;
@@ -66,9 +66,9 @@ export interface Ending {
   readonly why: string;
 }
 
-const takeInMs = 1_000;
-const vouchMs = 200;
-const vouchAskMs = 700;
+const joinRetryMs = 1_000;
+const rejoinPauseMs = 200;
+const rejoinAskMs = 700;
 const witnessMs = 1_000;
 const endingDefaultMs = 10_000;
 /** How long a bootstrap waits for the folder to be looked at first. */
@@ -78,9 +78,9 @@ const lookMs = 20;
 /** Reads what lies beside the log in the data folder. The daemon does nothing until live() is called. */
 export async function prepareAetherd(p: AetherdParts): Promise<Aetherd> {
   const { dataDir, cluster, advertise, seeds } = p.configuration;
-  const floors = await openFloors(join(dataDir, "floors.json"), cluster.id);
-  const book = makeAddressBook(advertise, seeds, await readSeats(dataDir, cluster.id));
-  const daemon = new Aetherd(p, floors, book);
+  const watermarks = await openWatermarks(join(dataDir, "floors.json"), cluster.id);
+  const book = makeAddressBook(advertise, seeds, await readPeerAddresses(dataDir, cluster.id));
+  const daemon = new Aetherd(p, watermarks, book);
   await daemon.releases.load();
   return daemon;
 }
@@ -100,7 +100,7 @@ export class Aetherd {
   /** What entries are dated by. */
   readonly clock = new ClusterClock();
   /** What this node knows of others' disks. */
-  readonly floors: Floors;
+  readonly watermarks: Watermarks;
   readonly book: AddressBook;
   readonly releases: MemberReleases;
   /** Where this node dials for an address that a member advertises. */
@@ -117,7 +117,7 @@ export class Aetherd {
   #finish: (e: Ending) => void = () => undefined;
   #ending: Ending | null = null;
 
-  constructor(p: AetherdParts, floors: Floors, book: AddressBook) {
+  constructor(p: AetherdParts, watermarks: Watermarks, book: AddressBook) {
     this.configuration = p.configuration;
     this.tls = new MemberCertificate(p.tls, p.configuration, p.log);
     this.settings = new MemberConfiguration({ file: p.configuration, path: p.path, token: p.remoteToken, log: p.log });
@@ -125,7 +125,7 @@ export class Aetherd {
     this.logTail = p.logTail;
     this.#exit = p.exit;
     this.#endingMs = p.endingMs ?? endingDefaultMs;
-    this.floors = floors;
+    this.watermarks = watermarks;
     this.book = book;
     this.releases = new MemberReleases(p.configuration.dataDir, p.log);
     this.dialAt = (address) =>
@@ -142,7 +142,7 @@ export class Aetherd {
   async live(): Promise<void> {
     const { dataDir, cluster, node } = this.configuration;
     while (this.#ending === null) {
-      const found = await openFolder(dataDir, cluster.id, node.member, this.floors);
+      const found = await openFolder(dataDir, cluster.id, node.member, this.watermarks);
       if (found.v === "unformatted") await this.#waitForFolder();
       else if (found.v === "unusable") await this.#retire(found.verdict, found.detail);
       else if (await this.#run(found)) return;
@@ -166,7 +166,7 @@ export class Aetherd {
   async #close(code: ExitCode): Promise<true> {
     const phase = this.#phase;
     if (phase.p === "running") await phase.services.stop(code === exitCodes.done || code === exitCodes.restart);
-    await this.floors.save();
+    await this.watermarks.save();
     return true;
   }
 
@@ -192,7 +192,7 @@ export class Aetherd {
       }
       if (phase.p !== "waiting") return reject("not_ready", `this node is ${phase.p}: ${phase.why}`, "try again in a moment");
       const others = request.members.map((m) => m.address).filter((address) => address !== advertise);
-      const witness = judgeWitnesses(node.member, await gatherNotes(this.http, cluster.id, others, witnessMs));
+      const witness = judgeWitnesses(node.member, await gatherStatuses(this.http, cluster.id, others, witnessMs));
       if (witness !== null) return witness;
       const why = await formatAsFirst(dataDir, cluster.id, node.member, request.members).catch((error: Error) => error);
       if (why instanceof Error) return this.#cannotFormat(why);
@@ -213,21 +213,21 @@ export class Aetherd {
   /** Two lists of first voters would be two beginnings of one cluster. Once it is initialised, nobody begins it any more. */
   async #beganOtherwise(request: BootstrapRequest, store: EventStore): Promise<Rejection | null> {
     const { dataDir, cluster } = this.configuration;
-    const began = (await readSeats(dataDir, cluster.id)).map((seat) => seat.member);
+    const began = (await readPeerAddresses(dataDir, cluster.id)).map((peer) => peer.member);
     const same = began.length === request.members.length && request.members.every((m) => began.includes(m.member));
     if (same || began.length === 0 || clusterRow(store.world) !== undefined) return null;
     const message = `this node was formatted for members ${began.join(", ")}`;
     return reject("conflict", message, "send the same list to every node; to start over, delete the data folders");
   }
 
-  /** One formatting at a time: a bootstrap and being taken in exclude each other. */
+  /** One formatting at a time: a bootstrap and joining exclude each other. */
   #exclusive<T>(work: () => Promise<T>): Promise<T> {
     const next = this.#formatting.then(work, work);
     this.#formatting = next.catch(() => undefined);
     return next;
   }
 
-  #formatted(members: readonly Seat[]): void {
+  #formatted(members: readonly PeerAddress[]): void {
     this.book.seat(members);
     this.#phase = { p: "opening", why: "the data folder was formatted just now" };
     this.#wake();
@@ -245,18 +245,18 @@ export class Aetherd {
     let said = "";
     this.#phase = { p: "waiting", why: "the data folder is not formatted" };
     while (this.#phase.p === "waiting" && this.#ending === null) {
-      const why = await this.#exclusive(() => this.#tryToBeTakenIn());
+      const why = await this.#exclusive(() => this.#tryToJoin());
       if (why === null) return;
       if (why !== said) this.log.info("waiting", { why });
       said = why;
       if (this.#phase.p !== "waiting") return;
       this.#phase = { p: "waiting", why };
-      await this.#pause(takeInMs);
+      await this.#pause(joinRetryMs);
     }
   }
 
   /** Null when the folder is formatted now; otherwise what is waited for. */
-  async #tryToBeTakenIn(): Promise<string | null> {
+  async #tryToJoin(): Promise<string | null> {
     if (this.#phase.p !== "waiting" || this.#ending !== null) return null;
     const { cluster, node, advertise, seeds, dataDir } = this.configuration;
     const ask = { http: this.http, clusterId: cluster.id, name: node.name, advertise, seeds, verdict: this.#lossVerdict };
@@ -267,7 +267,7 @@ export class Aetherd {
       log,
     } = this;
     const follower = { folder, running, tls: clientTls(this.tls, { clusterId: cluster.id }), dialAt, log, restart };
-    const taken = await askToBeTakenIn({ ...ask, prepare: (notes) => followCluster(follower, notes) });
+    const taken = await askToJoin({ ...ask, prepare: (statuses) => followCluster(follower, statuses) });
     if (taken.v === "wait") return taken.why;
     if (taken.v === "out") {
       void this.end(exitCodes.done, `this node does not belong to the cluster any more: ${taken.why}`);
@@ -305,7 +305,7 @@ export class Aetherd {
       addressOf: (store, id) => this.dialAddressOf(store, id),
       vouch: (store) => {
         this.revocations.follow(store);
-        return this.#vouch(store, found);
+        return this.#checkRejoin(store, found);
       },
       onFatal: this.fatal,
       onDenied: (s) => this.refusals.note(s.command.type, `${s.actor.role}:${s.actor.name}`, ""),
@@ -335,19 +335,19 @@ export class Aetherd {
   }
 
   /** What the others say of themselves: where they are, and what their clocks show. */
-  heard(store: EventStore, self: number, notes: readonly HeardNotes[]): void {
-    for (const { member, address } of notes) this.heardAddress(store, member, address);
-    const clocks = notes.flatMap(({ member, clockAheadMs }) =>
+  heard(store: EventStore, self: number, statuses: readonly HeardStatus[]): void {
+    for (const { member, address } of statuses) this.heardAddress(store, member, address);
+    const clocks = statuses.flatMap(({ member, clockAheadMs }) =>
       clockAheadMs === undefined ? [] : [[member, clockAheadMs] as const],
     );
     this.clock.judge(self, store.membership.voters, new Map(clocks));
   }
 
-  async #askOthers(store: EventStore, member: number, named: readonly string[]): Promise<readonly PeerNotes[]> {
+  async #askOthers(store: EventStore, member: number, named: readonly string[]): Promise<readonly PeerStatus[]> {
     const addresses = this.book.others(store.world, [...named, ...this.book.seedAddresses]);
-    const notes = await gatherNotes(this.http, this.configuration.cluster.id, addresses, vouchAskMs);
-    this.heard(store, member, notes);
-    return notes;
+    const statuses = await gatherStatuses(this.http, this.configuration.cluster.id, addresses, rejoinAskMs);
+    this.heard(store, member, statuses);
+    return statuses;
   }
 
   #makeTransport(store: EventStore, snapshots: SnapshotStore, member: number): PeerTransport {
@@ -365,7 +365,7 @@ export class Aetherd {
   }
 
   /** Why this disk may not take part, or null; waits as long as too few answer. */
-  #vouch(store: EventStore, { member, verdict }: Usable): Promise<string | null> {
+  #checkRejoin(store: EventStore, { member, verdict }: Usable): Promise<string | null> {
     const { voters } = store.membership;
     const { last, hard } = verdict.boot;
     const known = voters.length > 0 ? voters : this.book.seated;
@@ -373,10 +373,10 @@ export class Aetherd {
     const facts = { p: "vouching", member, store, last: last.index, term: hard.term } as const;
     let said = "";
     this.#phase = { ...facts, why: "other members are asked about this disk" };
-    return awaitVouchers({
+    return awaitRejoinCheck({
       question,
       ask: (named) => this.#askOthers(store, member, named),
-      pause: () => this.#pause(vouchMs),
+      pause: () => this.#pause(rejoinPauseMs),
       ended: () => this.#ending !== null,
       onWaiting: (why) => {
         if (why !== said) this.log.info("vouching", { why });

@@ -1,13 +1,13 @@
 import { describe, expect, it } from "vitest";
-import type { PeerNotes } from "../member/peer-notes.ts";
+import type { PeerStatus } from "../member/peer-status.ts";
 import { judgeBootstrap, judgeWitnesses, type BootstrapFacts, type BootstrapRequest } from "./bootstrap.ts";
-import { findPlace } from "./take-in.ts";
+import { findPlace } from "./join.ts";
 
 const id = "00112233445566778899aabbccddeeff";
 const facts: BootstrapFacts = { clusterId: id, clusterName: "demo", node: "n2", member: 2, hadMember: false };
-const seat = (member: number) => ({ name: `n${member}`, member, address: `10.0.0.${member}:7400` });
-const request: BootstrapRequest = { cluster: { id, name: "demo" }, members: [seat(1), seat(2), seat(3)] };
-const notes = (over: Partial<PeerNotes>): PeerNotes => ({
+const addressOf = (member: number) => ({ name: `n${member}`, member, address: `10.0.0.${member}:7400` });
+const request: BootstrapRequest = { cluster: { id, name: "demo" }, members: [addressOf(1), addressOf(2), addressOf(3)] };
+const peer = (over: Partial<PeerStatus>): PeerStatus => ({
   clusterId: id,
   node: "n1",
   build: "1.0.0",
@@ -24,7 +24,7 @@ const notes = (over: Partial<PeerNotes>): PeerNotes => ({
   nodes: [],
   ...over,
 });
-const row = (over: Partial<PeerNotes["nodes"][number]>) => ({
+const row = (over: Partial<PeerStatus["nodes"][number]>) => ({
   name: "n2",
   member: 2,
   address: "10.0.0.2:7400",
@@ -41,17 +41,19 @@ describe("bootstrap", () => {
 
   it("refuses another cluster, a list without this node, and a list that repeats itself", () => {
     expect(judgeBootstrap({ ...request, cluster: { id: id.toUpperCase(), name: "demo" } }, facts)?.reason).toBe("conflict");
-    expect(judgeBootstrap({ ...request, members: [seat(1), seat(3)] }, facts)?.reason).toBe("conflict");
-    expect(judgeBootstrap({ ...request, members: [seat(1), { ...seat(2), member: 9 }] }, facts)?.reason).toBe("conflict");
-    expect(judgeBootstrap({ ...request, members: [seat(2), seat(2)] }, facts)?.reason).toBe("invalid");
+    expect(judgeBootstrap({ ...request, members: [addressOf(1), addressOf(3)] }, facts)?.reason).toBe("conflict");
+    expect(judgeBootstrap({ ...request, members: [addressOf(1), { ...addressOf(2), member: 9 }] }, facts)?.reason).toBe(
+      "conflict",
+    );
+    expect(judgeBootstrap({ ...request, members: [addressOf(2), addressOf(2)] }, facts)?.reason).toBe("invalid");
     expect(judgeBootstrap({ ...request, members: [] }, facts)?.reason).toBe("invalid");
   });
 
   it("never makes a member that lost its log a first voter again", () => {
     expect(judgeBootstrap(request, { ...facts, hadMember: true })?.reason).toBe("conflict");
-    expect(judgeWitnesses(2, [notes({ floors: { "2": { term: 1, index: 4 } } })])?.reason).toBe("conflict");
-    expect(judgeWitnesses(2, [notes({}), notes({ initialised: true })])?.reason).toBe("conflict");
-    expect(judgeWitnesses(2, [notes({ floors: { "3": { term: 1, index: 4 } } })])).toBeNull();
+    expect(judgeWitnesses(2, [peer({ floors: { "2": { term: 1, index: 4 } } })])?.reason).toBe("conflict");
+    expect(judgeWitnesses(2, [peer({}), peer({ initialised: true })])?.reason).toBe("conflict");
+    expect(judgeWitnesses(2, [peer({ floors: { "3": { term: 1, index: 4 } } })])).toBeNull();
     expect(judgeWitnesses(2, [])).toBeNull();
   });
 });
@@ -59,25 +61,25 @@ describe("bootstrap", () => {
 describe("finding one's place in a running cluster", () => {
   it("waits while there is nobody, no cluster or no row", () => {
     expect(findPlace("n2", []).v).toBe("wait");
-    expect(findPlace("n2", [notes({})]).v).toBe("wait");
-    expect(findPlace("n2", [notes({ initialised: true })]).v).toBe("wait");
+    expect(findPlace("n2", [peer({})]).v).toBe("wait");
+    expect(findPlace("n2", [peer({ initialised: true })]).v).toBe("wait");
   });
 
   it("joins when expected, and comes back under a new number when it had joined", () => {
-    const expected = notes({ initialised: true, nodes: [row({ joined: false, address: null, duty: "joining" })] });
+    const expected = peer({ initialised: true, nodes: [row({ joined: false, address: null, duty: "joining" })] });
     expect(findPlace("n2", [expected])).toEqual({ v: "join" });
-    expect(findPlace("n2", [notes({ initialised: true, nodes: [row({})] })])).toEqual({ v: "rejoin", old: 2 });
+    expect(findPlace("n2", [peer({ initialised: true, nodes: [row({})] })])).toEqual({ v: "rejoin", old: 2 });
   });
 
   it("does not come back into a cluster that it has left", () => {
     for (const gone of [{ left: true }, { duty: "shutting-down" }]) {
-      expect(findPlace("n2", [notes({ initialised: true, nodes: [row(gone)] })]).v).toBe("out");
+      expect(findPlace("n2", [peer({ initialised: true, nodes: [row(gone)] })]).v).toBe("out");
     }
   });
 
   it("believes whoever has applied most", () => {
-    const old = notes({ initialised: true, applied: 5, nodes: [row({ joined: false })] });
-    const fresh = notes({ initialised: true, applied: 50, nodes: [row({ member: 4 })] });
+    const old = peer({ initialised: true, applied: 5, nodes: [row({ joined: false })] });
+    const fresh = peer({ initialised: true, applied: 50, nodes: [row({ member: 4 })] });
     expect(findPlace("n2", [old, fresh])).toEqual({ v: "rejoin", old: 4 });
   });
 });

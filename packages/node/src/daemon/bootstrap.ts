@@ -4,7 +4,7 @@
  */
 import type * as shapes from "@aether/core/api/shapes";
 import { reject, type Rejection } from "@aether/core/kernel/command";
-import type { PeerNotes } from "../member/peer-notes.ts";
+import type { PeerStatus } from "../member/peer-status.ts";
 
 export type BootstrapRequest = typeof shapes.BootstrapRequest.Type;
 
@@ -54,15 +54,15 @@ export function judgeBootstrap(r: BootstrapRequest, f: BootstrapFacts): Rejectio
  * Whether anybody who answers knows of a running cluster in which this member number could have made promises. Such a node was
  * wiped and must come back under a new number.
  */
-export function judgeWitnesses(member: number, notes: readonly PeerNotes[]): Rejection | null {
-  for (const note of notes) {
-    const promised = note.floors[String(member)] !== undefined;
-    if (!note.initialised && !promised) continue;
+export function judgeWitnesses(member: number, statuses: readonly PeerStatus[]): Rejection | null {
+  for (const peer of statuses) {
+    const promised = peer.floors[String(member)] !== undefined;
+    if (!peer.initialised && !promised) continue;
     const knows = promised ? `has counted acknowledgements of member ${member}` : "runs in an initialised cluster";
     return reject(
       "conflict",
-      `${note.node} ${knows}: this node may not start over under that number`,
-      "it is taken in by itself under a new one",
+      `${peer.node} ${knows}: this node may not start over under that number`,
+      "it joins by itself under a new one",
     );
   }
   return null;

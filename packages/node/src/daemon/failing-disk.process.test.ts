@@ -157,7 +157,7 @@ describe("a disk that fails under a real daemon", () => {
     await p.isWhole();
   });
 
-  it("holds back where nothing was promised: floors are written later, a snapshot is sent again", async () => {
+  it("holds back where nothing was promised: watermarks are written later, a snapshot is sent again", async () => {
     const node = await p.follower();
     const { applied } = await memberFacts(p.operator, node);
     await h.kill(node, "SIGKILL");
@@ -184,7 +184,7 @@ describe("a disk that fails under a real daemon", () => {
 });
 
 describe("a disk that holds another world", () => {
-  it("ends the member with 71; wiped, it is taken in anew", async () => {
+  it("ends the member with 71; wiped, it joins anew", async () => {
     const h = await makeClusterHarness({ size: 3 });
     const p = await Patient.form(h);
     try {

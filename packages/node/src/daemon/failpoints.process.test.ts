@@ -212,7 +212,7 @@ describe("a daemon killed at a failpoint", () => {
     expect(verdicts(node).at(-1)).toBe("clean");
   });
 
-  it("without a disk, is taken in under a new number at last, wherever it dies on the way", async () => {
+  it("without a disk, joins under a new number at last, wherever it dies on the way", async () => {
     const node = await follower();
     const { member } = await memberFacts(operator, node);
     await h.kill(node, "SIGKILL");

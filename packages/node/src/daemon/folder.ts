@@ -7,9 +7,9 @@ import { readdir } from "node:fs/promises";
 import { formatLog, openLog } from "@aether/store/log/open";
 import { inspectFolder } from "@aether/store/log/folder";
 import type { LogStorage, NodeId, OpenVerdict } from "@aether/raft/types";
-import type { Floors } from "../member/floors.ts";
+import type { Watermarks } from "../member/watermarks.ts";
 import { refusedAsRecovered } from "../recovery/recovered-file.ts";
-import { writeSeats, type Seat } from "../member/seats.ts";
+import { writePeerAddresses, type PeerAddress } from "../member/peer-addresses.ts";
 
 type Usable = Extract<OpenVerdict, { v: "clean" | "tornTail" }>;
 
@@ -28,14 +28,19 @@ export class FolderRecovered extends Error {
  * Opens what is there. `expected` is the member number to name when the folder cannot tell its own. Rejects with
  * FolderBusy when another process holds the folder, with {@link FolderRecovered} when it was given to another cluster.
  */
-export async function openFolder(dataDir: string, clusterId: string, expected: NodeId, floors: Floors): Promise<FolderFound> {
+export async function openFolder(
+  dataDir: string,
+  clusterId: string,
+  expected: NodeId,
+  watermarks: Watermarks,
+): Promise<FolderFound> {
   const refused = await refusedAsRecovered(dataDir, clusterId);
   if (refused !== null) throw new FolderRecovered(refused);
   const found = await inspectFolder(dataDir);
   if (found.state === "unformatted") return { v: "unformatted" };
   const member = found.state === "formatted" ? found.identity.nodeId : expected;
-  const floor = floors.of(member)?.index ?? 0;
-  const { verdict, storage } = await openLog(dataDir, { clusterId, nodeId: member }, { floor });
+  const watermark = watermarks.of(member)?.index ?? 0;
+  const { verdict, storage } = await openLog(dataDir, { clusterId, nodeId: member }, { floor: watermark });
   if (verdict.v === "lost") return { v: "unusable", member, verdict: `lost-${verdict.why}`, detail: verdict.detail };
   if (verdict.v === "foreign") return { v: "unusable", member, verdict: "foreign", detail: verdict.why };
   if (storage === undefined) throw new Error(`the log opened ${verdict.v} without a storage`);
@@ -47,22 +52,22 @@ export async function formatAsFirst(
   dataDir: string,
   clusterId: string,
   member: NodeId,
-  members: readonly Seat[],
+  members: readonly PeerAddress[],
 ): Promise<string | null> {
-  await writeSeats(dataDir, clusterId, members);
-  const voters = members.map((seat) => seat.member);
+  await writePeerAddresses(dataDir, clusterId, members);
+  const voters = members.map((peer) => peer.member);
   const made = await formatLog(dataDir, { clusterId, nodeId: member }, voters);
   return made.ok ? null : made.why;
 }
 
-/** Makes the folder that of a member which a running cluster takes in: an empty log. Resolves with why not, or null. */
+/** Makes the folder that of a member which a running cluster admits: an empty log. Resolves with why not, or null. */
 export async function formatAsJoiner(
   dataDir: string,
   clusterId: string,
   member: NodeId,
-  members: readonly Seat[],
+  members: readonly PeerAddress[],
 ): Promise<string | null> {
-  await writeSeats(dataDir, clusterId, members);
+  await writePeerAddresses(dataDir, clusterId, members);
   const made = await formatLog(dataDir, { clusterId, nodeId: member }, null);
   return made.ok ? null : made.why;
 }

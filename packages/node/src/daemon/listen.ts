@@ -1,9 +1,9 @@
-/** Puts the daemon behind its front door: which request goes to the feed, the notes, the API, a stream or the transport. */
+/** Puts the daemon behind its front door: which request goes to the feed, the peer statuses, the API, a stream or the transport. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { reject } from "@aether/core/kernel/command";
 import type { Aetherd } from "./aetherd-process.ts";
-import { ownNotes } from "./own-notes.ts";
+import { ownStatus } from "./own-status.ts";
 import type { Services } from "./services.ts";
 import { identityOf } from "../identity/guard.ts";
 import { memberMetrics } from "../metrics/member-metrics.ts";
@@ -71,7 +71,7 @@ function serve(d: Aetherd, { api, feeds, routes }: Rooms, req: IncomingMessage, 
   if (phase.p === "running") res.setHeader("aether-index", phase.services.operations.store.applied);
   if (path === "/v1/peer/notes") {
     res.setHeader("content-type", "application/json");
-    res.end(JSON.stringify(ownNotes(d)));
+    res.end(JSON.stringify(ownStatus(d)));
     return;
   }
   if (path === "/v1/member/log") return serveLog(d.logTail, call.url.searchParams, res);

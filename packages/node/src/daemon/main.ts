@@ -16,7 +16,7 @@ Examples:
 
 Options:
   --config FILE   the node's configuration (JSON); without it, AETHER_NODE_CONFIG holds the JSON itself
-  --birth FILE    of a machine in a cloud: waits for its maker once, then runs with the configuration that it was given
+  --birth FILE    of a machine in a cloud: waits for its provisioner once, then runs with the configuration that it was given
   --help          this text
   --version       the version
   --release       load the compiled modules, then print version, build and feature levels as JSON
@@ -44,9 +44,9 @@ export async function main(args: readonly string[], env: NodeJS.ProcessEnv): Pro
     const tested = await loadProgram();
     return "errors" in tested ? refuse(tested.errors) : void process.stdout.write(`${JSON.stringify(ownProgram().release)}\n`);
   }
-  const born = await birth(args, env);
-  if ("errors" in born) return refuse(born.errors, born.code);
-  const text = await findText(born.args, env);
+  const joined = await joinFile(args, env);
+  if ("errors" in joined) return refuse(joined.errors, joined.code);
+  const text = await findText(joined.args, env);
   const notLaunched = await launch(text, env);
   if (notLaunched !== null) return refuse(notLaunched.errors, notLaunched.code);
   const loaded = await configurationOf(text, env);
@@ -66,16 +66,16 @@ const loadProgram = () =>
     return { errors: [`${missing.message}; ${missing.hint}`] };
   });
 
-/** What to run with: the arguments as they stand or, after `--birth FILE`, the configuration that a maker has given. */
-async function birth(
+/** What to run with: the arguments as they stand or, after `--birth FILE`, the configuration that a provisioner has given. */
+async function joinFile(
   args: readonly string[],
   env: NodeJS.ProcessEnv,
 ): Promise<{ readonly args: readonly string[] } | { readonly code: ExitCode; readonly errors: readonly string[] }> {
   const [option, file, ...rest] = args;
   if (option !== "--birth" || file === undefined || rest.length > 0) return { args };
-  const { beBorn } = await import("../enrolment/be-born.ts");
-  const born = await beBorn(file, env);
-  return "errors" in born ? born : { args: ["--config", born.configuration] };
+  const { awaitJoin } = await import("../enrolment/await-join.ts");
+  const joined = await awaitJoin(file, env);
+  return "errors" in joined ? joined : { args: ["--config", joined.configuration] };
 }
 
 function refuse(errors: readonly string[], code: ExitCode = exitCodes.usage): void {

@@ -22,7 +22,7 @@ describe("a member whose disk cannot answer for its number", () => {
   const write = async (key: string, value: unknown): Promise<void> => {
     await eventually(`${key} is written`, 10_000, async () => {
       const done = await operator.any("PUT", `/v1/settings/${encodeURIComponent(key)}`, { value });
-      // A node that has just been started says 503 until others have vouched for it.
+      // A node that has just been started says 503 until others have confirmed its disk.
       if (done.status !== 200 && done.status !== 503) throw new Error(JSON.stringify(done.body));
       return done.status === 200 ? true : undefined;
     });
@@ -54,7 +54,7 @@ describe("a member whose disk cannot answer for its number", () => {
   });
   afterAll(() => h.dispose());
 
-  it("wiped: it is taken in under a new number, and cannot be bootstrapped under the old one", async () => {
+  it("wiped: it joins under a new number, and cannot be bootstrapped under the old one", async () => {
     const node = await follower();
     const old = (await row(node.name)).member;
     await h.kill(node, "SIGKILL");
@@ -67,7 +67,7 @@ describe("a member whose disk cannot answer for its number", () => {
       const answer = await operator.ask("POST", node.address, "/v1/bootstrap", request);
       return answer.status === 503 ? undefined : answer;
     });
-    // It may have been taken in meanwhile; formatted as a first voter it must never be.
+    // It may have joined meanwhile; formatted as a first voter it must never be.
     const { created = false, reason = "" } = made.body as { created?: boolean; reason?: string };
     expect(`${made.status} ${created} ${reason}`).toMatch(/^(200 false |409 false conflict)$/);
     const back = await isBack(node, old);
@@ -121,7 +121,7 @@ describe("a member whose disk cannot answer for its number", () => {
     h.start(node);
     await eventually("it is back", 10_000, () => sameDigests(operator, h.nodes, 1_000));
     for (let n = 0; n < 20; n++) await write(`after-second-copy/${n}`, n);
-    // Longer than a round of notes: what the leader knows has reached the third member.
+    // Longer than a round of peer statuses: what the leader knows has reached the third member.
     await new Promise((resume) => setTimeout(resume, 2_500));
     await h.kill(node, "SIGKILL");
     await h.kill(await leaderOf(h, operator, 10_000).catch(() => leader), "SIGKILL");

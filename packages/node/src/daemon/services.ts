@@ -16,14 +16,14 @@ import { sign } from "../identity/signing.ts";
 import { startPeerRounds } from "../controllers/peer-rounds.ts";
 import { startRefusalRecorder } from "../controllers/refusal-recorder.ts";
 import type { RunningMember } from "../member/member.ts";
-import { gatherNotes, type PeerNotes } from "../member/peer-notes.ts";
+import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";
 import { makeGateway, type Gateway } from "../gateway/gateway.ts";
 import { makeLeaderLink } from "../gateway/leader-link.ts";
 import type { StreamDeps } from "../gateway/stream-session.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import { clusterRow, nodeRows } from "../member/rows.ts";
-import { leaderOf } from "./own-notes.ts";
+import { leaderOf } from "./own-status.ts";
 import { version } from "../process/version.ts";
 
 export interface Services {
@@ -35,7 +35,7 @@ export interface Services {
 }
 
 const handOverMs = 2_000;
-const notesMs = 900;
+const peerStatusMs = 900;
 
 export function startServices(d: Aetherd, member: RunningMember<PeerTransport>): Services {
   const { store, driver } = member;
@@ -45,8 +45,8 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     addressOf: (id) => d.dialAddressOf(store, id),
   });
   const gateway = makeGateway({ store, link, now: () => performance.now(), random: Math.random });
-  let heard: readonly PeerNotes[] = [];
-  const stopRounds = roundsOf(d, member, (notes) => (heard = notes));
+  let heard: readonly PeerStatus[] = [];
+  const stopRounds = roundsOf(d, member, (statuses) => (heard = statuses));
   const stopRecorder = startRefusalRecorder({
     node: node.name,
     ledger: d.refusals,
@@ -101,7 +101,11 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   };
 }
 
-function roundsOf(d: Aetherd, member: RunningMember<PeerTransport>, onHeard: (notes: readonly PeerNotes[]) => void): () => void {
+function roundsOf(
+  d: Aetherd,
+  member: RunningMember<PeerTransport>,
+  onHeard: (statuses: readonly PeerStatus[]) => void,
+): () => void {
   const { store, driver } = member;
   const { cluster, node } = d.configuration;
   return startPeerRounds({
@@ -110,16 +114,16 @@ function roundsOf(d: Aetherd, member: RunningMember<PeerTransport>, onHeard: (no
     build: version,
     store,
     status: () => driver.status(),
-    floors: d.floors,
+    floors: d.watermarks,
     ask: () => {
       // While nobody leads it may be because all have moved: then the configuration knows better than the rows.
       const named = store.role.leader === 0 ? d.book.seedAddresses : [];
-      return gatherNotes(d.http, cluster.id, d.book.others(store.world, named), notesMs);
+      return gatherStatuses(d.http, cluster.id, d.book.others(store.world, named), peerStatusMs);
     },
-    onHeard: (notes) => {
-      onHeard(notes);
-      d.releases.heard(notes);
-      d.heard(store, member.member, notes);
+    onHeard: (statuses) => {
+      onHeard(statuses);
+      d.releases.heard(statuses);
+      d.heard(store, member.member, statuses);
     },
     ownRow: () => nodeRows(store.world).find((row) => row.name === node.name),
     onAlone: ({ index, own, theirs, members }) => {
@@ -190,7 +194,7 @@ function followConfiguration({ configuration, settings }: Aetherd, store: EventS
   };
 }
 
-function dutiesOf(d: Aetherd, member: RunningMember<PeerTransport>, heard: () => readonly PeerNotes[]): () => void {
+function dutiesOf(d: Aetherd, member: RunningMember<PeerTransport>, heard: () => readonly PeerStatus[]): () => void {
   const { cluster, node } = d.configuration;
   return startLeaderDuties({
     cluster,

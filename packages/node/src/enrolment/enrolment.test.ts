@@ -14,20 +14,20 @@ import { serverTls } from "../identity/tls.ts";
 import { writeDurably } from "../member/durable-file.ts";
 import { freePort } from "../testing/cluster-harness.ts";
 import { randomLoopback } from "../testing/loopback.ts";
-import { makeBirths, type Births, type BirthsGiven } from "./birth.ts";
-import { birthText, keyFingerprint, parseBirth, type Birth } from "./birth-file.ts";
-import { enrol, EnrolmentFailed } from "./enrol.ts";
-import { fileNames, giftBody } from "./gift.ts";
+import { makeJoins, type Joins, type JoinsGiven } from "./joins.ts";
+import { joinFileText, keyFingerprint, parseJoinFile, type JoinFile } from "./join-file.ts";
+import { enrol, EnrolmentFailed } from "./provisioner.ts";
+import { fileNames, joinBundleBody } from "./join-bundle.ts";
 import { dial, OneSocket, post, type Answered } from "./exchange.ts";
-import { freshNonce, makerProof, type Encounter } from "./proof.ts";
-import { awaitMaker, doors, proofHeader, type WaitEnded, type WaitingRoomOptions } from "./waiting-room.ts";
+import { freshNonce, provisionerProof, type Encounter } from "./proof.ts";
+import { awaitProvisioner, enrolmentPaths, proofHeader, type WaitEnded, type ListenerOptions } from "./listener.ts";
 
 const cluster = { id: "00112233445566778899aabbccddeeff", name: "prod" };
 const port = await freePort();
 const secret = "the-cluster-secret-planted-here";
 const token = "hcloud-token-planted-here";
 
-const given: BirthsGiven = {
+const given: JoinsGiven = {
   cluster,
   secret: redact(secret),
   settings: { nodePort: port, bundleUrl: null },
@@ -38,13 +38,13 @@ const given: BirthsGiven = {
 
 let folder = "";
 let lines: string[] = [];
-let births: Births;
+let joins: Joins;
 let host = "";
 
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), "aether-birth-"));
+  folder = mkdtempSync(join(tmpdir(), "aether-join-"));
   [lines, host] = [[], randomLoopback()];
-  births = await makeBirths(given);
+  joins = await makeJoins(given);
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -53,29 +53,29 @@ const log = makeLog(
   (line) => lines.push(line),
   () => new Date(0),
 );
-const room = (birth: Birth, options: Partial<WaitingRoomOptions> = {}): Promise<WaitEnded> =>
-  awaitMaker({ birth, folder, host, log, waitMs: 60_000, refusalMs: 0, ...options });
-const identity = (from: Births = births) =>
+const room = (joinFile: JoinFile, options: Partial<ListenerOptions> = {}): Promise<WaitEnded> =>
+  awaitProvisioner({ joinFile, folder, host, log, waitMs: 60_000, refusalMs: 0, ...options });
+const identity = (from: Joins = joins) =>
   from.identityOf({
     node: "n1",
     member: 1,
     advertise: `${host}:${port}`,
     seeds: [{ name: "n1", member: 1, address: `${host}:${port}` }],
   });
-const make = (from: Births = births, attempt = 1, withinMs = 20_000): Promise<"enrolled" | "already"> =>
-  enrol({ address: `${host}:${port}`, birth: from.birthOf({ node: "n1", attempt }), identity: identity(from), withinMs });
+const make = (from: Joins = joins, attempt = 1, withinMs = 20_000): Promise<"enrolled" | "already"> =>
+  enrol({ address: `${host}:${port}`, joinFile: from.joinFileOf({ node: "n1", attempt }), identity: identity(from), withinMs });
 const fault = (work: Promise<unknown>): Promise<string> =>
   work.then(
     () => "none",
     (error: unknown) => (error instanceof EnrolmentFailed ? error.fault : String(error)),
   );
-const isUnborn = (): boolean => !existsSync(join(folder, fileNames.configuration));
+const hasNotJoined = (): boolean => !existsSync(join(folder, fileNames.configuration));
 
-describe("a machine and its maker", () => {
+describe("a machine and its provisioner", () => {
   it("become a node: its files are there, readable by nobody else, and name each other", async () => {
-    const born = room(births.birthOf(n1));
+    const joined = room(joins.joinFileOf(n1));
     expect(await make()).toBe("enrolled");
-    expect(await born).toBe("born");
+    expect(await joined).toBe("joined");
     expect(readdirSync(folder).toSorted()).toEqual(
       ["backup-token", "ca.pem", "cluster-secret", "node.json", "node.key", "node.pem", "provider-env.json"].toSorted(),
     );
@@ -97,31 +97,31 @@ describe("a machine and its maker", () => {
   });
 
   it("tell nobody a secret: not in the log, not in an error", async () => {
-    const ticket = reveal(births.birthOf(n1).ticket);
-    const stranger = await makeBirths({ ...given, secret: redact("another-cluster-secret") });
-    const born = room(births.birthOf(n1));
+    const joinToken = reveal(joins.joinFileOf(n1).token);
+    const stranger = await makeJoins({ ...given, secret: redact("another-cluster-secret") });
+    const joined = room(joins.joinFileOf(n1));
     const refused = await make(stranger).catch((error: Error) => `${error.message} ${error.stack} ${JSON.stringify(error)}`);
     await make();
-    await born;
+    await joined;
     const said = [...lines, refused].join("\n");
-    expect(said).toContain("born");
-    for (const planted of [ticket, secret, token, "planted"]) expect(said, planted).not.toContain(planted);
+    expect(said).toContain("joined");
+    for (const planted of [joinToken, secret, token, "planted"]) expect(said, planted).not.toContain(planted);
   });
 
-  it("find each other when the maker is first", async () => {
+  it("find each other when the provisioner is first", async () => {
     const making = make();
-    const born = room(births.birthOf(n1));
+    const joined = room(joins.joinFileOf(n1));
     expect(await making).toBe("enrolled");
-    expect(await born).toBe("born");
+    expect(await joined).toBe("joined");
   });
 
   it("give up after their time", async () => {
-    expect(await room(births.birthOf(n1), { waitMs: 10 })).toBe("tooLong");
-    expect(await fault(make(births, 1, 10))).toBe("unreachable");
+    expect(await room(joins.joinFileOf(n1), { waitMs: 10 })).toBe("tooLong");
+    expect(await fault(make(joins, 1, 10))).toBe("unreachable");
     const aborted = new AbortController();
     const making = enrol({
       address: `${host}:${port}`,
-      birth: births.birthOf(n1),
+      joinFile: joins.joinFileOf(n1),
       identity: identity(),
       withinMs: 60_000,
       signal: aborted.signal,
@@ -150,11 +150,20 @@ async function visit(): Promise<Visitor> {
     if (key === undefined) throw new Error("a waiting machine shows a certificate");
     const signal = AbortSignal.timeout(20_000);
     return {
-      hello: async (makerNonce = freshNonce()) => {
-        const answered = await post(agent, doors.hello, Buffer.from(JSON.stringify({ nonce: makerNonce })), {}, signal);
-        return { answered, encounter: { makerNonce, nodeNonce: String(answered.body["nonce"]), tlsKey: keyFingerprint(key) } };
+      hello: async (provisionerNonce = freshNonce()) => {
+        const answered = await post(
+          agent,
+          enrolmentPaths.hello,
+          Buffer.from(JSON.stringify({ nonce: provisionerNonce })),
+          {},
+          signal,
+        );
+        return {
+          answered,
+          encounter: { provisionerNonce, nodeNonce: String(answered.body["nonce"]), tlsKey: keyFingerprint(key) },
+        };
       },
-      give: (body, proof) => post(agent, doors.gift, body, { [proofHeader]: proof }, signal),
+      give: (body, proof) => post(agent, enrolmentPaths.joinBundle, body, { [proofHeader]: proof }, signal),
       publicKey: key.export({ type: "spki", format: "pem" }).toString(),
       leave: () => socket.destroy(),
       socket,
@@ -163,40 +172,40 @@ async function visit(): Promise<Visitor> {
 }
 
 describe("a machine does not believe", () => {
-  it("a maker with the ticket of an earlier attempt, and that maker does not believe it", async () => {
-    const born = room(births.birthOf({ node: "n1", attempt: 2 }));
-    expect(await fault(make(births, 1))).toBe("impostor");
+  it("a provisioner with the join token of an earlier attempt, and that provisioner does not believe it", async () => {
+    const joined = room(joins.joinFileOf({ node: "n1", attempt: 2 }));
+    expect(await fault(make(joins, 1))).toBe("impostor");
     const visitor = await visit();
     const { encounter } = await visitor.hello();
-    const body = await giftBody(identity(), visitor.publicKey);
-    const refused = await visitor.give(body, makerProof(births.birthOf(n1), encounter, body));
-    expect([refused.status, isUnborn()]).toEqual([403, true]);
-    expect(await make(births, 2)).toBe("enrolled");
-    await born;
+    const body = await joinBundleBody(identity(), visitor.publicKey);
+    const refused = await visitor.give(body, provisionerProof(joins.joinFileOf(n1), encounter, body));
+    expect([refused.status, hasNotJoined()]).toEqual([403, true]);
+    expect(await make(joins, 2)).toBe("enrolled");
+    await joined;
   });
 
-  it("what was recorded from another encounter, nor a gift without a hello, nor two gifts after one hello", async () => {
-    const birth = births.birthOf(n1);
-    const born = room(birth);
+  it("what was recorded from another encounter, nor a join bundle without a hello, nor two join bundles after one hello", async () => {
+    const joinFile = joins.joinFileOf(n1);
+    const joined = room(joinFile);
     const [first, second, third] = [await visit(), await visit(), await visit()];
     const { encounter } = await first.hello();
-    const body = await giftBody(identity(), first.publicKey);
-    const proof = makerProof(birth, encounter, body);
+    const body = await joinBundleBody(identity(), first.publicKey);
+    const proof = provisionerProof(joinFile, encounter, body);
     // Whoever recorded both requests says both again.
-    await second.hello(encounter.makerNonce);
+    await second.hello(encounter.provisionerNonce);
     expect((await second.give(body, proof)).status).toBe(403);
     expect((await third.give(body, proof)).status).toBe(403);
     const changed = Buffer.concat([body, Buffer.from(" ")]);
     expect((await first.give(changed, proof)).status).toBe(403);
     await expect(first.give(body, proof)).rejects.toThrow(/./);
-    expect(isUnborn()).toBe(true);
+    expect(hasNotJoined()).toBe(true);
     expect(lines.filter((line) => line.includes(" refused "))).toHaveLength(3);
     await make();
-    await born;
+    await joined;
   });
 
-  it("a second gift that was sent before the first one was refused", async () => {
-    const birth = births.birthOf(n1);
+  it("a second join bundle that was sent before the first one was refused", async () => {
+    const joinFile = joins.joinFileOf(n1);
     const stop = new AbortController();
     const written: string[] = [];
     const write = (path: string): Promise<void> => {
@@ -204,43 +213,43 @@ describe("a machine does not believe", () => {
       return Promise.resolve();
     };
     // The first one's answer comes late enough for the second one to be read.
-    const waits = room(birth, { signal: stop.signal, write, refusalMs: 100 });
+    const waits = room(joinFile, { signal: stop.signal, write, refusalMs: 100 });
     const visitor = await visit();
     const { encounter } = await visitor.hello();
-    const body = await giftBody(identity(), visitor.publicKey);
-    const gift = (proof: string): Buffer => {
-      const head = `POST ${doors.gift} HTTP/1.1\r\nhost: node\r\n${proofHeader}: ${proof}\r\ncontent-length: ${body.length}\r\n\r\n`;
+    const body = await joinBundleBody(identity(), visitor.publicKey);
+    const joinBundle = (proof: string): Buffer => {
+      const head = `POST ${enrolmentPaths.joinBundle} HTTP/1.1\r\nhost: node\r\n${proofHeader}: ${proof}\r\ncontent-length: ${body.length}\r\n\r\n`;
       return Buffer.concat([Buffer.from(head), body]);
     };
     const left = new Promise((resolve) => visitor.socket.once("close", resolve));
-    visitor.socket.write(Buffer.concat([gift("wrong"), gift(makerProof(birth, encounter, body))]));
+    visitor.socket.write(Buffer.concat([joinBundle("wrong"), joinBundle(provisionerProof(joinFile, encounter, body))]));
     await left;
     stop.abort();
     expect([await waits, written]).toEqual(["stopped", []]);
   });
 
-  it("its maker when the CA, the cluster or the node is not that of its birth", async () => {
-    const birth = births.birthOf(n1);
+  it("its provisioner when the CA, the cluster or the node is not that of its join file", async () => {
+    const joinFile = joins.joinFileOf(n1);
     const otherCa = await deriveCa("another", cluster.name);
     const otherKey = await makeOwnKey("another");
-    const wrong: readonly (readonly [string, Birth, Partial<ReturnType<typeof identity>>])[] = [
-      ["CA", { ...birth, caFingerprint: "0".repeat(64) }, {}],
-      ["another key", birth, { certify: () => identity().certify(otherKey.publicKey) }],
+    const wrong: readonly (readonly [string, JoinFile, Partial<ReturnType<typeof identity>>])[] = [
+      ["CA", { ...joinFile, caFingerprint: "0".repeat(64) }, {}],
+      ["another key", joinFile, { certify: () => identity().certify(otherKey.publicKey) }],
       [
         "not of that CA",
-        birth,
+        joinFile,
         { certify: (key) => otherCa.certify({ clusterId: cluster.id, role: "member", name: "n1", hosts: [], days: 1 }, key) },
       ],
-      ["another node", birth, { certify: births.identityOf({ node: "n2", member: 2, advertise: "h:1", seeds: [] }).certify }],
-      ["another node", birth, { configuration: { ...identity().configuration, node: { name: "n2", member: 2 } } }],
-      ["another node", birth, { configuration: { ...identity().configuration, cluster: { ...cluster, name: "test" } } }],
-      ["cannot be used", birth, { configuration: { ...identity().configuration, advertise: "nowhere" } }],
+      ["another node", joinFile, { certify: joins.identityOf({ node: "n2", member: 2, advertise: "h:1", seeds: [] }).certify }],
+      ["another node", joinFile, { configuration: { ...identity().configuration, node: { name: "n2", member: 2 } } }],
+      ["another node", joinFile, { configuration: { ...identity().configuration, cluster: { ...cluster, name: "test" } } }],
+      ["cannot be used", joinFile, { configuration: { ...identity().configuration, advertise: "nowhere" } }],
     ];
     for (const [words, its, change] of wrong) {
       const stop = new AbortController();
       const waits = room(its, { signal: stop.signal });
-      const maker = { address: `${host}:${port}`, birth: its, identity: { ...identity(), ...change }, withinMs: 20_000 };
-      expect(await enrol(maker).catch((error: Error) => error)).toMatchObject({
+      const provisioner = { address: `${host}:${port}`, joinFile: its, identity: { ...identity(), ...change }, withinMs: 20_000 };
+      expect(await enrol(provisioner).catch((error: Error) => error)).toMatchObject({
         fault: "refused",
         message: expect.stringContaining(words) as string,
       });
@@ -252,34 +261,34 @@ describe("a machine does not believe", () => {
 });
 
 describe("a machine", () => {
-  it("takes one maker at a time, and the later one finds its work done", async () => {
-    const birth = births.birthOf(n1);
+  it("takes one provisioner at a time, and the later one finds its work done", async () => {
+    const joinFile = joins.joinFileOf(n1);
     const [asked, answered] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const write = async (path: string, text: string): Promise<void> => {
       asked.resolve();
       await answered.promise;
       await writeDurably(path, text);
     };
-    const born = room(birth, { write });
+    const joined = room(joinFile, { write });
     const second = await visit();
     const first = make();
     await asked.promise;
     const { encounter } = await second.hello();
-    const body = await giftBody(identity(), second.publicKey);
-    const late = await second.give(body, makerProof(birth, encounter, body));
-    expect(late).toEqual({ status: 409, body: { why: "another maker is giving" } });
+    const body = await joinBundleBody(identity(), second.publicKey);
+    const late = await second.give(body, provisionerProof(joinFile, encounter, body));
+    expect(late).toEqual({ status: 409, body: { why: "another provisioner is giving" } });
     answered.resolve();
-    expect([await first, await born]).toEqual(["enrolled", "born"]);
+    expect([await first, await joined]).toEqual(["enrolled", "joined"]);
     second.leave();
     const daemon = await serveAs(folder);
     expect(await make()).toBe("already");
-    const other = births.birthOf({ node: "n2", attempt: 1 });
-    const forOther = enrol({ address: `${host}:${port}`, birth: other, identity: identity(), withinMs: 20_000 });
+    const other = joins.joinFileOf({ node: "n2", attempt: 1 });
+    const forOther = enrol({ address: `${host}:${port}`, joinFile: other, identity: identity(), withinMs: 20_000 });
     expect(await fault(forOther)).toBe("otherNode");
     daemon();
   });
 
-  it("whose disk fails in the middle has become nothing, and takes the same maker again", async () => {
+  it("whose disk fails in the middle has become nothing, and takes the same provisioner again", async () => {
     const names = ["node.key", "cluster-secret", "node.json"];
     for (const failing of names) {
       const its = join(folder, failing);
@@ -292,9 +301,9 @@ describe("a machine", () => {
         }
         await writeDurably(path, text);
       };
-      const born = room(births.birthOf(n1), { folder: its, write });
+      const joined = room(joins.joinFileOf(n1), { folder: its, write });
       expect(await make(), failing).toBe("enrolled");
-      await born;
+      await joined;
       expect(left).toBe(0);
     }
     expect(lines.filter((line) => line.includes("ENOSPC"))).toHaveLength(names.length);
@@ -304,9 +313,9 @@ describe("a machine", () => {
     for (const name of Object.values(fileNames)) {
       if (name !== fileNames.configuration && name !== fileNames.data) writeFileSync(join(folder, name), "half of it");
     }
-    const born = room(births.birthOf(n1));
+    const joined = room(joins.joinFileOf(n1));
     expect(await make()).toBe("enrolled");
-    await born;
+    await joined;
     const [key, certificate] = ["node.key", "node.pem"].map((name) => readFileSync(join(folder, name), "utf8"));
     expect(new X509Certificate(certificate ?? "").checkPrivateKey(createPrivateKey(key ?? ""))).toBe(true);
     for (const name of readdirSync(folder)) expect(readFileSync(join(folder, name), "utf8"), name).not.toContain("half");
@@ -314,7 +323,7 @@ describe("a machine", () => {
 
   it("lets nobody send it more than it expects, nor open more than eight doors", async () => {
     const stop = new AbortController();
-    const waits = room(births.birthOf(n1), { signal: stop.signal });
+    const waits = room(joins.joinFileOf(n1), { signal: stop.signal });
     const visitor = await visit();
     await visitor.hello();
     const tooMuch = Buffer.alloc(256 * 1024 + 1, 32);
@@ -335,13 +344,13 @@ describe("a machine", () => {
     for (const other of others) other.leave();
     stop.abort();
     expect(await waits).toBe("stopped");
-    expect(isUnborn()).toBe(true);
+    expect(hasNotJoined()).toBe(true);
   });
 });
 
-describe("somebody between a machine and its maker", () => {
-  it("who passes everything on is noticed: the key that the maker sees is not the machine's", async () => {
-    const born = room(births.birthOf(n1));
+describe("somebody between a machine and its provisioner", () => {
+  it("who passes everything on is noticed: the key that the provisioner sees is not the machine's", async () => {
+    const joined = room(joins.joinFileOf(n1));
     const mine = await makeOwnKey("aether n1 waits");
     const between = randomLoopback();
     const seen: string[] = [];
@@ -362,30 +371,30 @@ describe("somebody between a machine and its maker", () => {
     });
     await new Promise<void>((resolve) => server.listen({ host: between, port }, () => resolve()));
     await visit().then((visitor) => visitor.leave());
-    const maker = { address: `${between}:${port}`, birth: births.birthOf(n1), identity: identity(), withinMs: 20_000 };
-    expect(await fault(enrol(maker))).toBe("impostor");
+    const provisioner = { address: `${between}:${port}`, joinFile: joins.joinFileOf(n1), identity: identity(), withinMs: 20_000 };
+    expect(await fault(enrol(provisioner))).toBe("impostor");
     await new Promise<void>((resolve) => server.close(() => resolve()));
     expect(seen.join("")).toContain("POST /enrolment/hello");
-    expect(seen.join("")).not.toContain(doors.gift);
-    expect(isUnborn()).toBe(true);
+    expect(seen.join("")).not.toContain(enrolmentPaths.joinBundle);
+    expect(hasNotJoined()).toBe(true);
     expect(await make()).toBe("enrolled");
-    await born;
+    await joined;
   });
 });
 
-describe("a birth file", () => {
-  it("comes back as it was written, and names its faults without its ticket", () => {
-    const birth = births.birthOf(n1);
-    const parsed = parseBirth(birthText(birth));
+describe("a join file", () => {
+  it("comes back as it was written, and names its faults without its join token", () => {
+    const joinFile = joins.joinFileOf(n1);
+    const parsed = parseJoinFile(joinFileText(joinFile));
     if ("errors" in parsed) throw new Error(parsed.errors.join());
-    expect({ ...parsed.ok, ticket: reveal(parsed.ok.ticket) }).toEqual({ ...birth, ticket: reveal(birth.ticket) });
-    expect(JSON.stringify(parsed.ok)).not.toContain(reveal(birth.ticket));
-    const broken = parseBirth(
-      birthText(birth).replace('"attempt":1', '"attempt":0').replace(reveal(birth.ticket), "planted-and-too-short"),
+    expect({ ...parsed.ok, token: reveal(parsed.ok.token) }).toEqual({ ...joinFile, token: reveal(joinFile.token) });
+    expect(JSON.stringify(parsed.ok)).not.toContain(reveal(joinFile.token));
+    const broken = parseJoinFile(
+      joinFileText(joinFile).replace('"attempt":1', '"attempt":0').replace(reveal(joinFile.token), "planted-and-too-short"),
     );
     expect(broken).toEqual({ errors: [expect.stringContaining("attempt"), expect.stringContaining("ticket")] });
     expect(JSON.stringify(broken)).not.toContain("planted");
-    expect(parseBirth("no json")).toEqual({ errors: ["the text is not JSON"] });
+    expect(parseJoinFile("no json")).toEqual({ errors: ["the text is not JSON"] });
   });
 });
 

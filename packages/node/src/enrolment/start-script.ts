@@ -16,7 +16,7 @@ export function parseBundleUrl(text: string): Bundle | null {
 }
 
 export const paths = {
-  birth: "/etc/aether/birth.json",
+  joinFile: "/etc/aether/birth.json",
   script: "/etc/aether/start.sh",
   unit: "/etc/systemd/system/aetherd.service",
   home: "/opt/aether",
@@ -27,7 +27,7 @@ export const paths = {
 export const bundleMark = ".sha256";
 
 /**
- * `start.sh` makes the user, gives it its birth file and starts the unit; the unit has `start.sh bundle` bring what is to be run, so that a
+ * `start.sh` makes the user, gives it its join file and starts the unit; the unit has `start.sh bundle` bring what is to be run, so that a
  * machine whose first start was cut short goes on at the next. Under AETHER_ROOT, for tests, all paths are below that folder and no user is
  * made. AETHER_RETRY_S: seconds between two tries to fetch.
  */
@@ -86,7 +86,7 @@ if [ "\${1:-}" = bundle ]; then
 fi
 if [ -z "$root" ]; then
   id aether >/dev/null 2>&1 || useradd --system --home-dir ${paths.state} --shell /usr/sbin/nologin aether
-  chown aether "$root${paths.birth}"
+  chown aether "$root${paths.joinFile}"
 fi
 systemctl daemon-reload
 systemctl enable aetherd.service
@@ -103,7 +103,7 @@ After=network-online.target
 [Service]
 User=aether
 ExecStartPre=+/bin/sh ${paths.script} bundle
-ExecStart=${[`${paths.home}/bin/node`, ...nodeOptions, `${paths.home}/aetherd.js`, "--birth", paths.birth].join(" ")}
+ExecStart=${[`${paths.home}/bin/node`, ...nodeOptions, `${paths.home}/aetherd.js`, "--birth", paths.joinFile].join(" ")}
 StateDirectory=aether
 StateDirectoryMode=0700
 TimeoutStartSec=3h

@@ -9,54 +9,54 @@ import { join } from "node:path";
 import { inspect } from "node:util";
 import { make as redact, value as reveal } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { Birth } from "./birth-file.ts";
+import type { JoinFile } from "./join-file.ts";
 import { parseBundleUrl, paths, startScript, unit } from "./start-script.ts";
-import { deriveTicket } from "./ticket.ts";
+import { deriveJoinToken } from "./join-token.ts";
 import { readUserData, userDataFor } from "./user-data.ts";
 
 const who = { clusterId: "00112233445566778899aabbccddeeff", node: "n1", attempt: 1 };
-const ticket = deriveTicket(redact("a cluster secret"), who);
-const birth: Birth = {
+const token = deriveJoinToken(redact("a cluster secret"), who);
+const joinFile: JoinFile = {
   cluster: { id: who.clusterId, name: "c".repeat(40) },
   node: "n".repeat(22),
   attempt: 1,
   port: 7400,
   caFingerprint: "ab".repeat(32),
-  ticket,
+  token,
 };
 const bundle = { url: `https://example.com/${"x".repeat(200)}/aether.tar.gz?a=b&c='d'`, sha256: "0f".repeat(32) };
 
-describe("a ticket", () => {
+describe("a join token", () => {
   it("is the same for who holds the secret, and another for each cluster, node and attempt", () => {
     const of = (secret: string, change: Partial<typeof who>): string =>
-      reveal(deriveTicket(redact(secret), { ...who, ...change }));
-    expect(of("a cluster secret", {})).toBe(reveal(ticket));
+      reveal(deriveJoinToken(redact(secret), { ...who, ...change }));
+    expect(of("a cluster secret", {})).toBe(reveal(token));
     const others = [of("b", {}), of("a cluster secret", { node: "n2" }), of("a cluster secret", { attempt: 2 })];
-    const all = new Set([reveal(ticket), ...others, of("a cluster secret", { clusterId: "f".repeat(32) })]);
+    const all = new Set([reveal(token), ...others, of("a cluster secret", { clusterId: "f".repeat(32) })]);
     expect(all.size).toBe(5);
-    expect(() => deriveTicket(redact(""), who)).toThrow(RangeError);
+    expect(() => deriveJoinToken(redact(""), who)).toThrow(RangeError);
   });
 
   it("is computed by the published rule", () => {
     // HKDF-SHA256("a cluster secret", "aether/ticket/v1", the JSON of id, node and attempt, 32 bytes), computed apart from this code
     // with Python's hmac module.
-    expect(reveal(ticket)).toBe("8FAor1UKGvINI8hgFWTYyeNIdsDoAV89c5DHYVLwbgA");
+    expect(reveal(token)).toBe("8FAor1UKGvINI8hgFWTYyeNIdsDoAV89c5DHYVLwbgA");
   });
 });
 
 describe("user data", () => {
   it("is small enough for every vendor, with long names too, and the same each time", () => {
-    const text = reveal(userDataFor(birth, bundle));
+    const text = reveal(userDataFor(joinFile, bundle));
     expect(text.startsWith("#cloud-config\n{")).toBe(true);
     expect(Buffer.byteLength(text)).toBeLessThan(6 * 1024);
-    expect(reveal(userDataFor(birth, bundle))).toBe(text);
+    expect(reveal(userDataFor(joinFile, bundle))).toBe(text);
     expect(text).toMatch(/^[\n\x20-\x7e]*$/);
   });
 
-  it("shows its ticket to nobody but the machine's root", () => {
-    const userData = userDataFor(birth, bundle);
-    expect(inspect(userData) + JSON.stringify({ userData })).not.toContain(reveal(ticket));
-    const holders = readUserData(userData).write_files.filter((file) => file.content.includes(reveal(ticket)));
+  it("shows its join token to nobody but the machine's root", () => {
+    const userData = userDataFor(joinFile, bundle);
+    expect(inspect(userData) + JSON.stringify({ userData })).not.toContain(reveal(token));
+    const holders = readUserData(userData).write_files.filter((file) => file.content.includes(reveal(token)));
     expect(holders.map(({ path, permissions }) => [path, permissions])).toEqual([["/etc/aether/birth.json", "0600"]]);
   });
 
@@ -70,9 +70,9 @@ describe("user data", () => {
   it.skipIf(!cloudInit)("is a cloud-config to cloud-init (skipped where it is not installed)", () => {
     const folder = mkdtempSync(join(tmpdir(), "aether-user-data-"));
     const file = join(folder, "user-data");
-    writeFileSync(file, reveal(userDataFor(birth, bundle)));
+    writeFileSync(file, reveal(userDataFor(joinFile, bundle)));
     const judged = spawnSync("cloud-init", ["schema", "--config-file", file], { encoding: "utf8" });
-    writeFileSync(file, reveal(userDataFor(birth, bundle)).replace('"0600"', "600"));
+    writeFileSync(file, reveal(userDataFor(joinFile, bundle)).replace('"0600"', "600"));
     const broken = spawnSync("cloud-init", ["schema", "--config-file", file], { encoding: "utf8" });
     rmSync(folder, { recursive: true });
     expect([judged.status, judged.stdout + judged.stderr]).toEqual([0, expect.stringContaining("Valid")]);

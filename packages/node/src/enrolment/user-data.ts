@@ -1,19 +1,19 @@
 /**
  * What a new machine is given by the vendor: a cloud-config whose body is JSON, which is YAML too. Readable to every process of the machine:
- * the one secret in it is the ticket.
+ * the one secret in it is the join token.
  */
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
 import { daemonNodeOptions } from "../process/node-options.ts";
-import { birthText, type Birth } from "./birth-file.ts";
+import { joinFileText, type JoinFile } from "./join-file.ts";
 import { paths, startScript, unit, type Bundle } from "./start-script.ts";
 
 const head = "#cloud-config\n";
 
-/** At most 16 KiB are for all vendors; this is some 4 KiB. The same birth and bundle give the same text. */
-export function userDataFor(birth: Birth, bundle: Bundle | null): Redacted {
+/** At most 16 KiB are for all vendors; this is some 4 KiB. The same join file and bundle give the same text. */
+export function userDataFor(joinFile: JoinFile, bundle: Bundle | null): Redacted {
   const files = [
-    { path: paths.birth, permissions: "0600", content: birthText(birth) },
+    { path: paths.joinFile, permissions: "0600", content: joinFileText(joinFile) },
     { path: paths.script, permissions: "0755", content: startScript(bundle) },
     { path: paths.unit, permissions: "0644", content: unit(daemonNodeOptions) },
   ];

@@ -8,8 +8,8 @@ import type { Command } from "@aether/core/kernel/command";
 import type { CloudError, CloudProvider, Instance, InstanceId } from "@aether/cloud/provider";
 import { result, runPromise, type Effect } from "effect/Effect";
 import { isSuccess } from "effect/Result";
-import type { Births } from "../enrolment/birth.ts";
-import { EnrolmentFailed, type Enrol } from "../enrolment/enrol.ts";
+import type { Joins } from "../enrolment/joins.ts";
+import { EnrolmentFailed, type Enrol } from "../enrolment/provisioner.ts";
 
 export interface TroubleText {
   readonly area: Area;
@@ -31,10 +31,10 @@ export interface Outcome {
 
 export interface CallParts {
   readonly compute: Pick<CloudProvider["compute"], "ensure" | "get" | "power" | "delete">;
-  readonly births: Pick<Births, "birthOf" | "specOf" | "identityOf">;
+  readonly joins: Pick<Joins, "joinFileOf" | "specOf" | "identityOf">;
   readonly enrol: (wish: Enrol) => Promise<"enrolled" | "already">;
   /** Whom the new node asks first, as the rows say now. */
-  readonly seeds: (node: string) => Parameters<Births["identityOf"]>[0]["seeds"];
+  readonly seeds: (node: string) => Parameters<Joins["identityOf"]>[0]["seeds"];
   /** Whether a machine could stand somewhere else, where none was refused since one had room. */
   readonly hasOtherPlace: (call: { readonly node: string; readonly zone: string; readonly size: string }) => boolean;
   /** Whether a member's daemon shows its certificate there, valid or not. */
@@ -111,7 +111,7 @@ function onFailure<A>(asked: Asked<A>, call: Known, onSuccess: (value: A) => Out
 }
 
 async function ensure(p: CallParts, call: Extract<Call, { call: "ensure" }>, signal: AbortSignal): Promise<Outcome> {
-  const asked = await ask(p.compute.ensure(p.births.specOf(call)), signal);
+  const asked = await ask(p.compute.ensure(p.joins.specOf(call)), signal);
   if (asked.ok) {
     const { id: instance } = asked.value.instance;
     return {
@@ -171,9 +171,9 @@ const receiptOfStop = (call: Call) => ({ receipts: [{ type: "RecordStopped", ...
 
 async function enrolNode(p: CallParts, call: Extract<Call, { call: "enrol" }>, signal: AbortSignal): Promise<Outcome> {
   const { node, member, address, instance } = call;
-  const identity = p.births.identityOf({ node, member, advertise: address, seeds: p.seeds(node) });
+  const identity = p.joins.identityOf({ node, member, advertise: address, seeds: p.seeds(node) });
   try {
-    await p.enrol({ address: p.dialAt(address), birth: p.births.birthOf(call), identity, withinMs: enrolTryMs, signal });
+    await p.enrol({ address: p.dialAt(address), joinFile: p.joins.joinFileOf(call), identity, withinMs: enrolTryMs, signal });
     return said({ type: "RecordInstance", ...about(call), step: "enrolled", instance });
   } catch (error) {
     if (!(error instanceof EnrolmentFailed)) throw error;

@@ -5,11 +5,11 @@ import { run } from "@aether/cloud/testing/fault-matrix";
 import type { Labels } from "@aether/cloud/provider";
 import { fleetOf } from "@aether/core/fleet/state";
 import { describe, expect, it } from "vitest";
-import { makeBirths } from "../enrolment/birth.ts";
+import { makeJoins } from "../enrolment/joins.ts";
 import { lookEveryMs, makeBalancer } from "./balancer.ts";
 import type { FleetHand } from "./hand.ts";
 import { makeSurvey, surveyEveryMs } from "./survey.ts";
-import { birthsGiven, cluster, FleetWorld, type Vendor } from "./testing/fleet-world.ts";
+import { joinsGiven, cluster, FleetWorld, type Vendor } from "./testing/fleet-world.ts";
 
 async function place() {
   const vendorWorld = makeHetznerWorld();
@@ -26,8 +26,8 @@ async function place() {
     destroy: () => undefined,
     violations: () => fake.violations,
   };
-  const births = await makeBirths(birthsGiven(machine, (zone) => zone));
-  const world = new FleetWorld(vendor, births, { zones: ["fsn1"], sizes: ["cx23"], healAfterMs: null });
+  const joins = await makeJoins(joinsGiven(machine, (zone) => zone));
+  const world = new FleetWorld(vendor, joins, { zones: ["fsn1"], sizes: ["cx23"], healAfterMs: null });
   await world.begin();
   return { world, fake, vendorWorld };
 }

@@ -12,8 +12,8 @@ import type { NodeRow } from "@aether/core/node/state";
 import type { Answer } from "@aether/store/types";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import { lookAtAddress } from "../client/look-at-address.ts";
-import { makeBirths, type Births } from "../enrolment/birth.ts";
-import { enrol } from "../enrolment/enrol.ts";
+import { makeJoins, type Joins } from "../enrolment/joins.ts";
+import { enrol } from "../enrolment/provisioner.ts";
 import { deriveCa } from "../identity/cluster-ca.ts";
 import { edgeIssuer } from "../identity/edge-issuer.ts";
 import { trustSystemAuthorities } from "../identity/system-authorities.ts";
@@ -49,10 +49,10 @@ export async function makeCloudHand(p: CloudHandParts): Promise<CloudHand | { re
   try {
     const issuer = edgeIssuer(() => deriveCa(reveal(secrets.clusterSecret), cluster.name));
     const provider = providerOf({ settings, cluster: cluster.name, env, seams, issuer });
-    const births = await birthsOf(p, settings, secrets);
+    const joins = await joinsOf(p, settings, secrets);
     for (const { area, tag } of fleetOf(p.store.world).troubles)
       if (tag === "Credentials") await p.submit({ type: "MendTrouble", id: cluster.name, area });
-    return { hand: handOf(p, settings, provider, births, paceOf(env)), close: seams.close };
+    return { hand: handOf(p, settings, provider, joins, paceOf(env)), close: seams.close };
   } catch (error) {
     await seams.close();
     if (error instanceof CloudFailure || error instanceof RangeError) return { why: error.message };
@@ -67,7 +67,7 @@ interface Secrets {
 
 async function readSecrets(files: FleetParts["configuration"]["fleet"]): Promise<Secrets | { readonly why: string }> {
   if (files === null)
-    return { why: "this member's configuration has no part [fleet]: it was not enrolled by the maker of a cloud's nodes" };
+    return { why: "this member's configuration has no part [fleet]: it was not enrolled by the provisioner of a cloud's nodes" };
   const textOf = (reference: string): Promise<string> => readFile(reference.slice("file:".length), "utf8");
   try {
     const secret = (await textOf(files.clusterSecret)).replace(/\r?\n$/, "");
@@ -80,10 +80,10 @@ async function readSecrets(files: FleetParts["configuration"]["fleet"]): Promise
   }
 }
 
-const birthsOf = (p: CloudHandParts, settings: CloudSettings, { clusterSecret, providerEnv }: Secrets): Promise<Births> => {
+const joinsOf = (p: CloudHandParts, settings: CloudSettings, { clusterSecret, providerEnv }: Secrets): Promise<Joins> => {
   const { cluster } = p.configuration;
   const { raft, history, backup } = p.settings.settings;
-  return makeBirths({
+  return makeJoins({
     cluster,
     secret: clusterSecret,
     settings,
@@ -93,7 +93,7 @@ const birthsOf = (p: CloudHandParts, settings: CloudSettings, { clusterSecret, p
   });
 };
 
-function handOf(p: CloudHandParts, settings: CloudSettings, provider: CloudProvider, births: Births, pace: number): FleetHand {
+function handOf(p: CloudHandParts, settings: CloudSettings, provider: CloudProvider, joins: Joins, pace: number): FleetHand {
   const { store, dialAt, log, submit, caughtUp } = p;
   const { cluster } = p.configuration;
   const seeds = (node: string) =>
@@ -103,7 +103,7 @@ function handOf(p: CloudHandParts, settings: CloudSettings, provider: CloudProvi
   const places = { zones: zonesOf(settings), sizes: sizesOf(settings) };
   const hasOtherPlace = placesBeside(store.world, places);
   const isAwake = async (address: string) => (await lookAtAddress(address, cluster.id)).is === "member";
-  const parts = { compute: provider.compute, births, enrol, seeds, dialAt, hasOtherPlace, isAwake };
+  const parts = { compute: provider.compute, joins, enrol, seeds, dialAt, hasOtherPlace, isAwake };
   const balancer =
     settings.loadBalancer === null
       ? []
@@ -122,7 +122,7 @@ function handOf(p: CloudHandParts, settings: CloudSettings, provider: CloudProvi
     cluster,
     store,
     settings: { ...places, healAfterMs: settings.healAfterMs, pace },
-    specOf: births.specOf,
+    specOf: joins.specOf,
     digestOf: specDigest,
     call: (call, signal) => makeCall(parts, call, signal),
     chores: [makeSurvey({ cluster, world: store.world, compute: provider.compute, now: Date.now }), ...balancer],

@@ -220,9 +220,9 @@ describe("what the vendor refuses", () => {
     const hand = world.hand(1, () => ({ kind: "refuse-before", status: 400, headers: {} }));
     world.say({ type: "ScaleCluster", id: "conform", size: 4 });
     await settle(world, hand, 3);
-    const ticket = reveal(world.births.birthOf({ node: "n4", attempt: 1 }).ticket);
+    const token = reveal(world.joins.joinFileOf({ node: "n4", attempt: 1 }).token);
     const shown = JSON.stringify([world.rowOf("n4"), fleetOf(world.world), world.lines]);
     expect(shown).toContain("n4");
-    expect([shown.includes(ticket), shown.includes("fleet-test-secret")]).toEqual([false, false]);
+    expect([shown.includes(token), shown.includes("fleet-test-secret")]).toEqual([false, false]);
   });
 });

@@ -2,7 +2,7 @@
 import type { World } from "@aether/core/kernel/world";
 import type { NodeRow } from "@aether/core/node/state";
 import type { NodeId } from "@aether/raft/types";
-import type { Seat } from "./seats.ts";
+import type { PeerAddress } from "./peer-addresses.ts";
 
 export interface AddressBook {
   /** As it advertises itself, which is what clients are told. */
@@ -10,25 +10,25 @@ export interface AddressBook {
   nameOf(world: World, member: NodeId): string | undefined;
   /** Everybody's addresses and those `named` by others, but not this node's own, each once; those that have left are not asked any more. */
   others(world: World, named?: readonly string[]): readonly string[];
-  /** Members as the seats name them, for a world without rows. */
+  /** Members as the peer addresses name them, for a world without rows. */
   readonly seated: readonly NodeId[];
   /** A member says itself where it listens. Counts until its row says something new. True when that was not known. */
   heard(world: World, member: NodeId, address: string): boolean;
   /** Where the configuration looks for members, whatever the rows say: all may have moved while this node was down. */
   readonly seedAddresses: readonly string[];
   /** Replaces what was known from the folder. */
-  seat(members: readonly Seat[]): void;
+  seat(members: readonly PeerAddress[]): void;
 }
 
 /** Members whose own word is remembered: more than there can be. */
 const toldMax = 256;
 
 /** `advertise` is this node's own address; `seeds` are the configuration's, asked for last. */
-export function makeAddressBook(advertise: string, seeds: readonly Seat[], folder: readonly Seat[]): AddressBook {
-  let seats = [...folder, ...seeds];
+export function makeAddressBook(advertise: string, seeds: readonly PeerAddress[], folder: readonly PeerAddress[]): AddressBook {
+  let peerAddresses = [...folder, ...seeds];
   const told = new Map<NodeId, { readonly address: string; readonly inPlaceOf: string | undefined }>();
   const recorded = (world: World, member: NodeId): string | undefined =>
-    rows(world).find((row) => row.member === member)?.address ?? seats.find((seat) => seat.member === member)?.address;
+    rows(world).find((row) => row.member === member)?.address ?? peerAddresses.find((peer) => peer.member === member)?.address;
   const addressOf = (world: World, member: NodeId): string | undefined => {
     const known = recorded(world, member);
     const newer = told.get(member);
@@ -44,19 +44,19 @@ export function makeAddressBook(advertise: string, seeds: readonly Seat[], folde
     },
     seedAddresses: seeds.map((seed) => seed.address),
     nameOf: (world, member) =>
-      rows(world).find((row) => row.member === member)?.name ?? seats.find((seat) => seat.member === member)?.name,
+      rows(world).find((row) => row.member === member)?.name ?? peerAddresses.find((peer) => peer.member === member)?.name,
     others: (world, named = []) => {
       const known = rows(world).flatMap((row) =>
         row.address === null || row.left ? [] : [addressOf(world, row.member) ?? row.address],
       );
-      const asked = known.length > 0 ? known : seats.map((seat) => seat.address);
+      const asked = known.length > 0 ? known : peerAddresses.map((peer) => peer.address);
       return [...new Set([...asked, ...named])].filter((address) => address !== advertise);
     },
     get seated() {
-      return [...new Set(seats.map((seat) => seat.member))];
+      return [...new Set(peerAddresses.map((peer) => peer.member))];
     },
     seat: (members) => {
-      seats = [...members, ...seeds];
+      peerAddresses = [...members, ...seeds];
     },
   };
 }

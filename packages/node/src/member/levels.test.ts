@@ -3,7 +3,7 @@ import { ClusterInitialised } from "@aether/core/cluster/events";
 import { settledDayMs } from "@aether/core/upgrade/versions";
 import { clusterId, RulesBench } from "@aether/core/testing/rules-bench";
 import type { EventStore } from "@aether/store/types";
-import { settledLevel, type LevelNotes } from "./levels.ts";
+import { settledLevel, type LevelStatus } from "./levels.ts";
 
 const { world } = new RulesBench();
 world.apply([
@@ -11,12 +11,12 @@ world.apply([
 ]);
 const store = { world, membership: { voters: [1], outgoing: [], learners: [2] } } as unknown as EventStore;
 const settled = { level: 2, uptimeMs: settledDayMs };
-const withLearner = (notes: Omit<LevelNotes, "member">, ms: number) =>
+const withLearner = (statuses: Omit<LevelStatus, "member">, ms: number) =>
   settledLevel(
     store,
     [
       { member: 1, ...settled },
-      { member: 2, ...notes },
+      { member: 2, ...statuses },
     ],
     ms,
   );

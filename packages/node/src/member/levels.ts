@@ -2,20 +2,20 @@
 import { levelToRaise } from "@aether/core/cluster/feature-level";
 import { theCluster } from "@aether/core/cluster/state";
 import type { EventStore } from "@aether/store/types";
-import type { PeerNotes } from "./peer-notes.ts";
+import type { PeerStatus } from "./peer-status.ts";
 
-export type LevelNotes = Pick<PeerNotes, "member" | "level" | "uptimeMs" | "upgrading">;
+export type LevelStatus = Pick<PeerStatus, "member" | "level" | "uptimeMs" | "upgrading">;
 
-/** The level that every member reads and has run with for `settledMs`, if it is above the cluster's. `notes` include this member's. */
+/** The level that every member reads and has run with for `settledMs`, if it is above the cluster's. `statuses` include this member's. */
 export function settledLevel(
   store: Pick<EventStore, "world" | "membership">,
-  notes: readonly LevelNotes[],
+  statuses: readonly LevelStatus[],
   settledMs: number,
 ): number | null {
   const reached = theCluster(store.world)?.row.featureLevel;
   if (reached === undefined) return null;
   const { voters, outgoing, learners } = store.membership;
-  const settled = notes.filter(({ uptimeMs = 0, upgrading = false }) => uptimeMs >= settledMs && !upgrading);
+  const settled = statuses.filter(({ uptimeMs = 0, upgrading = false }) => uptimeMs >= settledMs && !upgrading);
   return levelToRaise(
     reached,
     [...voters, ...outgoing, ...learners],

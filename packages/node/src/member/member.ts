@@ -32,7 +32,7 @@ export interface MemberParts<T extends Transport> {
   /** Made once the store is there to say who is where. */
   readonly makeTransport: (store: EventStore) => T;
   readonly addressOf: (store: EventStore, member: NodeId) => string | undefined;
-  /** Asked once the rows are open and before anything is sent: why this disk may not take part, or null. See vouching.ts. */
+  /** Asked once the rows are open and before anything is sent: why this disk may not take part, or null. See rejoin-check.ts. */
   readonly vouch: (store: EventStore) => Promise<string | null>;
   /** Ends the process; a failing disk and a broken invariant end here. */
   readonly onFatal: (error: Error) => never;
@@ -69,7 +69,7 @@ const snapshotEvery = (keepEntries: number): number => Math.min(50_000, Math.max
 
 /**
  * Opens the store and joins in. Resolves refused when the rows reach beyond the log or not far enough back, or when nobody
- * vouches for the disk; the log is then still open and the caller's to close.
+ * confirms the disk; the log is then still open and the caller's to close.
  */
 export async function startMember<T extends Transport>(p: MemberParts<T>): Promise<RunningMember<T> | StateRefused> {
   const store = await openStore(p);

@@ -1,6 +1,6 @@
 /**
  * Short JSON requests from one daemon to another, over mTLS with keep-alive. For what is asked once a second or once in a
- * life (notes, joining): bounded in time and size, and a failure is a value.
+ * life (peer statuses, joining): bounded in time and size, and a failure is a value.
  */
 import { request } from "node:https";
 import { parseAddress, type HostPort } from "@aether/core/kernel/address";

@@ -17,7 +17,7 @@ const row = (member: number, over: Partial<NodeRow> = {}): NodeRow => ({
 });
 const worldOf = (...rows: readonly NodeRow[]): World =>
   ({ all: () => rows.map((r) => ({ id: r.name, version: 1, index: 1, at: 0, row: r })) }) as unknown as World;
-const seat = (member: number) => ({ name: `n${member}`, member, address: `192.168.0.${member}:7400` });
+const peer = (member: number) => ({ name: `n${member}`, member, address: `192.168.0.${member}:7400` });
 
 describe("what rows say of a member that knocks", () => {
   const world = worldOf(row(1), row(7, { name: "n2", retired: [{ member: 2, why: "wiped" }] }), row(3, { left: true }));
@@ -37,7 +37,7 @@ describe("what rows say of a member that knocks", () => {
 });
 
 describe("the address book", () => {
-  const book = makeAddressBook("10.0.0.1:7400", [seat(1), seat(2)], [seat(3)]);
+  const book = makeAddressBook("10.0.0.1:7400", [peer(1), peer(2)], [peer(3)]);
   it("goes by the rows, and by what the folder and the seeds say while there are none", () => {
     expect(book.addressOf(worldOf(), 3)).toBe("192.168.0.3:7400");
     expect(book.addressOf(worldOf(row(3)), 3)).toBe("10.0.0.3:7400");
@@ -51,7 +51,7 @@ describe("the address book", () => {
     expect(book.others(worldOf(row(1), row(2), row(3, { left: true })))).toEqual(["10.0.0.2:7400"]);
     const named = ["10.0.0.1:7400", "10.0.0.2:7400", "10.0.0.4:7400"];
     expect(book.others(worldOf(row(1), row(2)), named)).toEqual(["10.0.0.2:7400", "10.0.0.4:7400"]);
-    book.seat([seat(5)]);
+    book.seat([peer(5)]);
     expect(book.seated).toEqual([5, 1, 2]);
   });
   it("believes a member that says where it listens, until its row says something new", () => {

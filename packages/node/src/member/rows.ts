@@ -2,13 +2,13 @@
 import { theCluster, type ClusterRow } from "@aether/core/cluster/state";
 import type { World } from "@aether/core/kernel/world";
 import { hasJoined, type NodeRow } from "@aether/core/node/state";
-import type { PeerNotes } from "./peer-notes.ts";
+import type { PeerStatus } from "./peer-status.ts";
 
 /** Undefined until the cluster has been initialised. */
 export const clusterRow = (world: World): ClusterRow | undefined => theCluster(world)?.row;
 
-/** Every node of the cluster as notes show it, by member number. */
-export function nodeRows(world: World): PeerNotes["nodes"] {
+/** Every node of the cluster as peer statuses show it, by member number. */
+export function nodeRows(world: World): PeerStatus["nodes"] {
   return [...world.all<NodeRow>("node")]
     .map(({ row }) => {
       const { name, member, address, duty, left } = row;

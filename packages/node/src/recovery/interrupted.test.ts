@@ -5,7 +5,7 @@ import { clusterId } from "@aether/core/testing/rules-bench";
 import { writeIdentity } from "@aether/store/log/folder";
 import { openLog } from "@aether/store/log/open";
 import { openFolder } from "../daemon/folder.ts";
-import { openFloors } from "../member/floors.ts";
+import { openWatermarks } from "../member/watermarks.ts";
 import { finishRecovery, prepareRecovery } from "./recover-folder.ts";
 import { oldIdentity } from "./testing/old-folder.ts";
 import {
@@ -124,7 +124,7 @@ describe("a recovery that is killed", () => {
     await old.set("app/a", 1);
     await old.commit();
     await old.close();
-    const floors = await openFloors(join(makeFolder(), "floors.json"), clusterId);
+    const watermarks = await openWatermarks(join(makeFolder(), "floors.json"), clusterId);
     let finished = 0;
     for (let deadAt = 1, alive = false; !alive; deadAt++) {
       const dir = join(makeFolder(), "data");
@@ -134,13 +134,13 @@ describe("a recovery that is killed", () => {
       const outcome = await recovered(dir, { onStep }).catch((error: Error) => error);
       alive = !(outcome instanceof Error);
       const moving = existsSync(join(dir, "recovered.json"));
-      if (moving) await expect(openFolder(dir, clusterId, 2, floors)).rejects.toMatchObject({ name: "FolderRecovered" });
+      if (moving) await expect(openFolder(dir, clusterId, 2, watermarks)).rejects.toMatchObject({ name: "FolderRecovered" });
       const done = await finishRecovery(dir, newId);
       expect(done === null).toBe(!moving);
       if (done !== null && !alive) finished++;
       const report = done?.report ?? (await recovered(dir));
       await runOn(dir, report, ({ store }) => expect(settingsOf(store.world)).toMatchObject({ "app/a": 1 }));
-      await expect(openFolder(dir, clusterId, 2, floors)).rejects.toMatchObject({ name: "FolderRecovered" });
+      await expect(openFolder(dir, clusterId, 2, watermarks)).rejects.toMatchObject({ name: "FolderRecovered" });
       const kept = readdirSync(dir).filter((name) => name.startsWith("retired-"));
       expect(kept).toEqual(["retired-2-recovered-1"]);
       expect(readdirSync(join(dir, "retired-2-recovered-1"))).toEqual(

@@ -4,8 +4,8 @@ import { afterEach, describe, expect, it } from "vitest";
 import { theCluster } from "@aether/core/cluster/state";
 import type { NodeRow } from "@aether/core/node/state";
 import { clusterId, memberOf } from "@aether/core/testing/rules-bench";
-import { openFloors } from "../member/floors.ts";
-import { readSeats } from "../member/seats.ts";
+import { openWatermarks } from "../member/watermarks.ts";
+import { readPeerAddresses } from "../member/peer-addresses.ts";
 import type { OldFolder } from "./testing/old-folder.ts";
 import { makeFolder, newId, oldData, partsOf, recovered, removeFolders, runOn, settingsOf } from "./testing/recovering.ts";
 
@@ -167,9 +167,9 @@ describe("a data folder that is recovered", () => {
     const upTo = await old.set("app/a", 1);
     await old.commit();
     await old.close();
-    const floors = await openFloors(join(old.dir, "floors.json"), clusterId);
-    floors.raise(1, { term: 3, index: upTo + 12 });
-    await floors.save();
+    const watermarks = await openWatermarks(join(old.dir, "floors.json"), clusterId);
+    watermarks.raise(1, { term: 3, index: upTo + 12 });
+    await watermarks.save();
     expect(await recovered(old.dir)).toMatchObject({ upTo, committedAnywhere: upTo + 12 });
   });
 
@@ -204,7 +204,7 @@ describe("a data folder that is recovered", () => {
     const target = join(makeFolder(), "data");
     const report = await recovered(old.dir, { target, address: "127.0.0.1:9000" });
     expect(partsOf(old.dir)).toEqual(before);
-    expect(await readSeats(target, newId)).toEqual([{ name: "n2", member: 4, address: "127.0.0.1:9000" }]);
+    expect(await readPeerAddresses(target, newId)).toEqual([{ name: "n2", member: 4, address: "127.0.0.1:9000" }]);
     await runOn(target, report, ({ store }) => expect(settingsOf(store.world)).toMatchObject({ "app/a": 1 }));
   });
 });

@@ -13,8 +13,8 @@ import { type FolderLock, lockFolder } from "@aether/store/log/level";
 import { copiedFolder } from "@aether/store/recover/copied-folder";
 import { type Recovered, recoverDisk, type Unusable } from "@aether/store/recover/recover";
 import { writeDurably } from "../member/durable-file.ts";
-import { openFloors } from "../member/floors.ts";
-import { writeSeats } from "../member/seats.ts";
+import { openWatermarks } from "../member/watermarks.ts";
+import { writePeerAddresses } from "../member/peer-addresses.ts";
 import { copyParts } from "./copy-parts.ts";
 import { readRecovered, type RecoveredFile, writeRecovered } from "./recovered-file.ts";
 
@@ -140,10 +140,10 @@ async function makeParts(wish: RecoverFolderWish, from: FolderIdentity): Promise
   await onStep("recover");
   const made = await recoverDisk(await copiedFolder(making, from), { from, clusterId, address, actor, now }, registry);
   if ("unusable" in made) return made;
-  const floors = await openFloors(join(source, "floors.json"), from.clusterId);
-  const anywhere = Math.max(made.committed, ...Object.values(floors.all()).map(({ index }) => index));
+  const watermarks = await openWatermarks(join(source, "floors.json"), from.clusterId);
+  const anywhere = Math.max(made.committed, ...Object.values(watermarks.all()).map(({ index }) => index));
   await onStep("seats");
-  await writeSeats(making, clusterId, [{ name: made.node, member: made.member.id, address: made.address }]);
+  await writePeerAddresses(making, clusterId, [{ name: made.node, member: made.member.id, address: made.address }]);
   await writeDurably(join(making, "floors.json"), `${JSON.stringify({ clusterId, floors: {} })}\n`);
   await onStep("identity");
   await writeIdentity(making, { clusterId, nodeId: made.member.id });

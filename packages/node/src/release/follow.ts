@@ -6,7 +6,7 @@ import { compareVersions, levelFault } from "@aether/core/upgrade/versions";
 import { openHttpClient } from "../client/http-client.ts";
 import type { Log } from "../process/log.ts";
 import type { ClientTlsOptions } from "../identity/tls.ts";
-import type { PeerNotes } from "../member/peer-notes.ts";
+import type { PeerStatus } from "../member/peer-status.ts";
 import { nothingSelected, type ReleaseFolder } from "./folder.ts";
 import { stageBundle } from "./staging.ts";
 import { lackOfRoom } from "./upload.ts";
@@ -21,13 +21,13 @@ export interface Follower {
   readonly restart: (why: string) => void;
 }
 
-type Notes = Pick<PeerNotes, "selected" | "address" | "clusterLevel">;
+type Status = Pick<PeerStatus, "selected" | "address" | "clusterLevel">;
 
 /** Null when this program is the one to join with; otherwise what is waited for. */
-export async function followCluster(f: Follower, notes: readonly Notes[]): Promise<string | null> {
-  const id = releaseOfMost(notes);
+export async function followCluster(f: Follower, statuses: readonly Status[]): Promise<string | null> {
+  const id = releaseOfMost(statuses);
   if (id !== null && id !== f.running.id) {
-    const holders = notes.filter(({ selected }) => selected?.id === id && selected.platform === f.running.platform);
+    const holders = statuses.filter(({ selected }) => selected?.id === id && selected.platform === f.running.platform);
     try {
       await fetchRelease(
         f,
@@ -41,12 +41,12 @@ export async function followCluster(f: Follower, notes: readonly Notes[]): Promi
       f.log.warn("release-not-fetched", { release: id, why: (error as Error).message });
     }
   }
-  return levelFault(f.running, Math.max(1, ...notes.map(({ clusterLevel = 1 }) => clusterLevel)))?.message ?? null;
+  return levelFault(f.running, Math.max(1, ...statuses.map(({ clusterLevel = 1 }) => clusterLevel)))?.message ?? null;
 }
 
 /** Of two that are run by as many, the newer one. Null when most run what was installed. */
-export function releaseOfMost(notes: readonly Notes[]): string | null {
-  const ids = notes.map(({ selected }) => selected?.id ?? null);
+export function releaseOfMost(statuses: readonly Status[]): string | null {
+  const ids = statuses.map(({ selected }) => selected?.id ?? null);
   const count = (id: string | null): number => ids.filter((one) => one === id).length;
   return ids.toSorted((a, b) => count(b) - count(a) || compareVersions(b ?? "0.0.0", a ?? "0.0.0"))[0] ?? null;
 }

@@ -4,7 +4,7 @@ import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { MemberRelease, Release } from "@aether/core/upgrade/release";
 import { levelFault } from "@aether/core/upgrade/versions";
 import type { Log } from "../process/log.ts";
-import type { PeerNotes } from "../member/peer-notes.ts";
+import type { PeerStatus } from "../member/peer-status.ts";
 import { sha256Of } from "./archive.ts";
 import { nothingSelected, ReleaseFolder, type Selection, type Trial } from "./folder.ts";
 import { ownProgram } from "./program.ts";
@@ -39,7 +39,7 @@ export class MemberReleases {
     return { running: this.running, staged: this.#staged, previous, upgrading: this.#upgrading, failed, uptimeMs };
   }
 
-  notes(): Pick<PeerNotes, "uptimeMs" | "upgrading" | "selected"> {
+  notes(): Pick<PeerStatus, "uptimeMs" | "upgrading" | "selected"> {
     const { id, platform } = this.running;
     const { uptimeMs, upgrading } = this.status();
     return { uptimeMs, upgrading, ...(this.#selection.current === id ? { selected: { id, platform } } : {}) };
@@ -49,7 +49,7 @@ export class MemberReleases {
    * A member whose installation happens to be the release that others were upgraded to selects it too, once: otherwise the next package
    * would change it without a trial.
    */
-  heard(others: readonly Pick<PeerNotes, "selected">[]): void {
+  heard(others: readonly Pick<PeerStatus, "selected">[]): void {
     if (this.#hasFollowed || this.#selection.current !== null || !others.some(({ selected }) => selected?.id === this.running.id))
       return;
     this.#hasFollowed = true;
@@ -95,7 +95,7 @@ export class MemberReleases {
   /** Null when the trial is on disk: the caller restarts the daemon. `gather` gives this member's peer status, then the others'. */
   activate(
     trial: Omit<Trial, "supervisor">,
-    gather: () => Promise<readonly [PeerNotes, ...PeerNotes[]]>,
+    gather: () => Promise<readonly [PeerStatus, ...PeerStatus[]]>,
   ): Promise<Rejection | null> {
     return this.#inTurn(async () => {
       if (trial.id === this.running.id) return reject("stale", `${trial.id} runs here already`, "");
@@ -134,7 +134,7 @@ export class MemberReleases {
   }
 }
 
-export function judgeActivation(release: Release, [own, ...others]: readonly [PeerNotes, ...PeerNotes[]]): Rejection | null {
+export function judgeActivation(release: Release, [own, ...others]: readonly [PeerStatus, ...PeerStatus[]]): Rejection | null {
   const fault = levelFault(release, own.clusterLevel ?? 1);
   if (fault !== null) return reject("feature_level", fault.message, fault.hint);
   const busy = others.find(({ upgrading }) => upgrading === true);

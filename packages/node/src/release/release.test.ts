@@ -4,37 +4,37 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { firstRelease } from "@aether/core/upgrade/versions";
 import { makeLog } from "../process/log.ts";
-import type { PeerNotes } from "../member/peer-notes.ts";
+import type { PeerStatus } from "../member/peer-status.ts";
 import { releaseOfMost } from "./follow.ts";
 import { judgeActivation, MemberReleases } from "./member-releases.ts";
 import { uploadFile } from "./upload.ts";
 
 describe("a member that is asked to restart for an upgrade", () => {
   const leader = { node: "n2", member: 2, address: "n2:7400" };
-  const notes = (member: number, more: Partial<PeerNotes> = {}) =>
-    ({ member, node: `n${member}`, voters: [1, 2, 3], applied: 5_000, leader, ...more }) as PeerNotes;
-  const refusal = (...all: [PeerNotes, ...PeerNotes[]]) => judgeActivation(firstRelease("linux-x64"), all)?.reason;
+  const statuses = (member: number, more: Partial<PeerStatus> = {}) =>
+    ({ member, node: `n${member}`, voters: [1, 2, 3], applied: 5_000, leader, ...more }) as PeerStatus;
+  const refusal = (...all: [PeerStatus, ...PeerStatus[]]) => judgeActivation(firstRelease("linux-x64"), all)?.reason;
 
   it("does so only while a quorum stands without it", () => {
-    expect(refusal(notes(1), notes(2), notes(3))).toBeUndefined();
-    const instead = [[], [notes(3, { applied: 10 })], [notes(3, { leader: null })], [notes(4)], [notes(2)]];
-    for (const third of instead) expect(refusal(notes(1), notes(2), ...third)).toBe("quorum_at_risk");
+    expect(refusal(statuses(1), statuses(2), statuses(3))).toBeUndefined();
+    const instead = [[], [statuses(3, { applied: 10 })], [statuses(3, { leader: null })], [statuses(4)], [statuses(2)]];
+    for (const third of instead) expect(refusal(statuses(1), statuses(2), ...third)).toBe("quorum_at_risk");
   });
 
   it("does so as the only voter, and as one of two while the other is there", () => {
-    expect(refusal(notes(1, { voters: [1] }))).toBeUndefined();
-    expect([refusal(notes(1, { voters: [1, 2] }), notes(2)), refusal(notes(1, { voters: [1, 2] }))]).toEqual([
+    expect(refusal(statuses(1, { voters: [1] }))).toBeUndefined();
+    expect([refusal(statuses(1, { voters: [1, 2] }), statuses(2)), refusal(statuses(1, { voters: [1, 2] }))]).toEqual([
       undefined,
       "quorum_at_risk",
     ]);
   });
 
   it("waits for another one that has announced the same", () => {
-    expect(refusal(notes(1), notes(2), notes(3, { upgrading: true }))).toBe("not_ready");
+    expect(refusal(statuses(1), statuses(2), statuses(3, { upgrading: true }))).toBe("not_ready");
   });
 
   it("refuses a release that cannot read the log", () => {
-    expect(refusal(notes(1, { clusterLevel: 2 }), notes(2), notes(3))).toBe("feature_level");
+    expect(refusal(statuses(1, { clusterLevel: 2 }), statuses(2), statuses(3))).toBe("feature_level");
   });
 });
 

@@ -1,7 +1,7 @@
 /** Judges a member on trial from outside, by routes that every release has. */
 import type { StateDigest } from "@aether/store/types";
 import type { PeerHttp } from "../member/peer-http.ts";
-import { gatherNotes, type PeerNotes } from "../member/peer-notes.ts";
+import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";
 import { whyNeeded } from "./spare.ts";
 
 export type Verdict = { readonly v: "passed" } | { readonly v: "open" | "differs"; readonly why: string };
@@ -17,7 +17,7 @@ export class TrialJudge {
   readonly #now: () => number;
   /** By index. Under load two members are seldom asked at the same one, so all that was seen is kept; the trial's time bounds it. */
   readonly #digests = { own: new Map<number, string>(), others: new Map<number, Set<string>>() };
-  #lastOwn: PeerNotes | undefined;
+  #lastOwn: PeerStatus | undefined;
   #servingSince: number | null = null;
   /** Digests up to here may be the old release's own work. */
   #firstIndex: number | null = null;
@@ -61,15 +61,15 @@ export class TrialJudge {
   }
 
   async #gather(
-    otherwise?: PeerNotes,
-  ): Promise<{ own: PeerNotes; others: readonly PeerNotes[]; addresses: readonly string[] } | null> {
-    const [own = otherwise] = await gatherNotes(this.#http, this.#clusterId, [this.#address], askMs);
+    otherwise?: PeerStatus,
+  ): Promise<{ own: PeerStatus; others: readonly PeerStatus[]; addresses: readonly string[] } | null> {
+    const [own = otherwise] = await gatherStatuses(this.#http, this.#clusterId, [this.#address], askMs);
     if (own === undefined) return null;
     this.#lastOwn = own;
     const addresses = own.nodes.flatMap(({ name, address, left }) =>
       name === own.node || address === null || left ? [] : [address],
     );
-    return { own, addresses, others: await gatherNotes(this.#http, this.#clusterId, addresses, askMs) };
+    return { own, addresses, others: await gatherStatuses(this.#http, this.#clusterId, addresses, askMs) };
   }
 
   async #digestAt(address: string): Promise<readonly StateDigest[]> {

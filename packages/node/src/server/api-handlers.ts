@@ -13,7 +13,7 @@ import * as HttpApiMiddleware from "effect/http-api/HttpApiMiddleware";
 import * as HttpApiSchema from "effect/http-api/HttpApiSchema";
 import * as Layer from "effect/Layer";
 import type { Aetherd } from "../daemon/aetherd-process.ts";
-import { memberAnswer } from "../daemon/own-notes.ts";
+import { memberAnswer } from "../daemon/own-status.ts";
 import { notRunning } from "./not-running.ts";
 import { readCluster, readOne, showRow, submitCommand, type OperationDeps, type Written } from "../gateway/operations.ts";
 import type { BackupDeps } from "../backup/operations.ts";

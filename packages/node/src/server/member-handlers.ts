@@ -4,7 +4,7 @@ import { reject, type Rejection } from "@aether/core/kernel/command";
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder";
 import type { Aetherd } from "../daemon/aetherd-process.ts";
 import { exitCodes } from "../process/exit-codes.ts";
-import { startedAt } from "../daemon/own-notes.ts";
+import { startedAt } from "../daemon/own-status.ts";
 import type { Running } from "./handler-parts.ts";
 
 /** The answer is on its way by then. */

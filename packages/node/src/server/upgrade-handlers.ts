@@ -7,15 +7,15 @@ import { upgradeOf } from "@aether/core/upgrade/state";
 import type { Answer } from "@aether/store/types";
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder";
 import type { Aetherd } from "../daemon/aetherd-process.ts";
-import { ownNotes } from "../daemon/own-notes.ts";
+import { ownStatus } from "../daemon/own-status.ts";
 import { clusterRow } from "../member/rows.ts";
 import { settledLevel } from "../member/levels.ts";
-import { gatherNotes, type PeerNotes } from "../member/peer-notes.ts";
+import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";
 import type { Running } from "./handler-parts.ts";
 import { restartAfterAnswer } from "./member-handlers.ts";
 import { readPoint, type OperationDeps } from "../gateway/operations.ts";
 
-const notesMs = 2_000;
+const peerStatusMs = 2_000;
 
 export const upgradesGroup = (d: Aetherd, running: Running) =>
   HttpApiBuilder.group(AetherApi, "upgrades", (group) =>
@@ -38,8 +38,11 @@ async function notWanted(o: OperationDeps, id: string): Promise<Rejection | null
   return typeof read === "number" ? unannounced(o.store.world, id) : read;
 }
 
-async function allNotes(d: Aetherd, { store }: OperationDeps): Promise<readonly [PeerNotes, ...PeerNotes[]]> {
-  return [ownNotes(d), ...(await gatherNotes(d.http, d.configuration.cluster.id, d.book.others(store.world, []), notesMs))];
+async function allStatuses(d: Aetherd, { store }: OperationDeps): Promise<readonly [PeerStatus, ...PeerStatus[]]> {
+  return [
+    ownStatus(d),
+    ...(await gatherStatuses(d.http, d.configuration.cluster.id, d.book.others(store.world, []), peerStatusMs)),
+  ];
 }
 
 async function beginTrial(
@@ -47,18 +50,18 @@ async function beginTrial(
   o: OperationDeps,
   trial: typeof TrialRequest.Type,
 ): Promise<{ started: number } | Rejection> {
-  const refusal = (await notWanted(o, trial.id)) ?? (await d.releases.activate(trial, () => allNotes(d, o)));
+  const refusal = (await notWanted(o, trial.id)) ?? (await d.releases.activate(trial, () => allStatuses(d, o)));
   return refusal ?? restartAfterAnswer(d, `an operator asked for release ${trial.id}`);
 }
 
 async function finalize(d: Aetherd, o: OperationDeps): Promise<typeof FinalizeAnswer.Type | Rejection> {
   const index = await readPoint(o, "linearizable");
   if (typeof index !== "number") return index;
-  const notes = await allNotes(d, o);
+  const statuses = await allStatuses(d, o);
   const from = clusterRow(o.store.world)?.featureLevel ?? 1;
-  const level = settledLevel(o.store, notes, 0);
+  const level = settledLevel(o.store, statuses, 0);
   if (level === null)
-    return notes.every((one) => (one.level ?? 1) <= from) ? { index, from, level: from } : notEverybody(notes, from);
+    return statuses.every((one) => (one.level ?? 1) <= from) ? { index, from, level: from } : notEverybody(statuses, from);
   const command = { type: "RaiseFeatureLevel", id: d.configuration.cluster.name, level };
   // One try: by a later one a member may have gone back.
   const answer = await new Promise<Answer>((done) =>
@@ -67,11 +70,11 @@ async function finalize(d: Aetherd, o: OperationDeps): Promise<typeof FinalizeAn
   return answer.ok ? { index: answer.index, from, level } : answer.rejection;
 }
 
-function notEverybody(notes: readonly [PeerNotes, ...PeerNotes[]], from: number): Rejection {
-  const [{ voters, learners, nodes }] = notes;
+function notEverybody(statuses: readonly [PeerStatus, ...PeerStatus[]], from: number): Rejection {
+  const [{ voters, learners, nodes }] = statuses;
   const reasons = [...voters, ...learners].flatMap((id) => {
     const name = nodes.find(({ member }) => member === id)?.name ?? `member ${id}`;
-    const heard = notes.find(({ member }) => member === id);
+    const heard = statuses.find(({ member }) => member === id);
     if (heard === undefined) return [`${name} does not answer`];
     if (heard.upgrading === true) return [`${name} is being upgraded`];
     return (heard.level ?? 1) <= from ? [`${name} runs ${heard.build}`] : [];

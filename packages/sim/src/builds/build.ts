@@ -18,6 +18,15 @@ export interface Build extends Omit<typeof modules, "featureLevel"> {
 
 export const presentBuild: Build = { ...modules, name: "present", features: [levelFeature(modules.featureLevel)] };
 
+/** Today's names for what the released bundle exports under others. */
+const renamed: Readonly<Record<string, keyof typeof modules>> = {
+  awaitVouchers: "awaitRejoinCheck",
+  composeNotes: "composeStatus",
+  decodePeerNotes: "decodePeerStatus",
+  floorsNow: "watermarksNow",
+  openFloorsOn: "openWatermarksOn",
+};
+
 const commit = "6fca4e5";
 let old: Build | undefined;
 
@@ -28,6 +37,7 @@ export function oldBuild(): Build {
   const source = zstdDecompressSync(readFileSync(path)).toString();
   const loaded = { filename: import.meta.filename, exports: {} as typeof modules };
   compileFunction(source, ["module", "require"], { filename: path }).call(undefined, loaded, createRequire(import.meta.url));
-  old = { ...loaded.exports, name: commit, features: [] };
+  const parts = Object.entries(loaded.exports).map(([name, part]) => [renamed[name] ?? name, part]);
+  old = { ...(Object.fromEntries(parts) as typeof modules), name: commit, features: [] };
   return old;
 }

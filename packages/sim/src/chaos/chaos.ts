@@ -1,7 +1,7 @@
 /**
  * `npm run chaos -- --minutes 10 --members 3,5 --seed N`: round after round of real daemons under faults. The seed decides the
  * schedule of faults and what clients ask; processes do not replay bit for bit, so the same seed is the same plan and not the
- * same life.
+ * same run.
  */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";

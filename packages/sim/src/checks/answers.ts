@@ -16,7 +16,7 @@ export class Answers {
   /** By "leader/term/member": the last entry acknowledged. */
   readonly #acked = new Map<string, Index>();
 
-  /** Sees every message of the life as it is sent; `memberships` are those that may be in force at the leader. */
+  /** Sees every message of the run as it is sent; `memberships` are those that may be in force at the leader. */
   sends({ from, to, term, m }: Envelope, now: number, memberships: () => readonly Membership[]): void {
     if (m.t === "hb") {
       const name = `${from}/${term}/${m.readPos}`;

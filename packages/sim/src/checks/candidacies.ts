@@ -27,7 +27,7 @@ export class Candidacies {
   readonly #stood = new Map<string, unknown>();
 
   /**
-   * Sees every message of the life as it is sent, and the process that sends it; `memberships` are those that may be in force at the
+   * Sees every message of the run as it is sent, and the process that sends it; `memberships` are those that may be in force at the
    * candidate.
    */
   sends({ from, to, term, m }: Envelope, memberships: () => readonly Membership[], process: unknown = null): void {

@@ -1,5 +1,5 @@
 /**
- * The one true history of a life, gathered from all members as it happens. What contradicts it is a violation, thrown at
+ * The one true history of a run, gathered from all members as it happens. What contradicts it is a violation, thrown at
  * the step that did it. Nobody in the cluster sees any of this.
  */
 import { hashOf } from "../world/stream.ts";

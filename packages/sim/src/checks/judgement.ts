@@ -1,4 +1,4 @@
-/** What is judged when a life is over: operations as clients and restores have them, closed by what the log knows. */
+/** What is judged when a run is over: operations as clients and restores have them, closed by what the log knows. */
 import type { RequestedOperation } from "../load/client.ts";
 import type { RestoreCall } from "../load/restorer.ts";
 import type { History } from "./history.ts";

@@ -8,7 +8,7 @@ export interface KeyState {
 
 export const absent: KeyState = { version: 0, value: 0 };
 
-/** Values are unique in a life, so that a read names the write it saw. */
+/** Values are unique in a run, so that a read names the write it saw. */
 export type KeyCall =
   | { readonly op: "write"; readonly value: number }
   | { readonly op: "swap"; readonly value: number; readonly ifVersion: number }

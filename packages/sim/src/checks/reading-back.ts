@@ -9,7 +9,7 @@ import type { AuditRange, EventStore } from "@aether/store/types";
 import type { History } from "./history.ts";
 import { hold } from "./violation.ts";
 
-/** Entries looked at: the oldest that the log holds. More than a life has. */
+/** Entries looked at: the oldest that the log holds. More than a run has. */
 const entriesMax = 1_000;
 
 export async function checkPast(history: History, member: NodeId, store: EventStore, log: LogView): Promise<void> {

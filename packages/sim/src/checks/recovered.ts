@@ -1,4 +1,4 @@
-/** A recovery from one disk, judged by the record of the life that wrote it. */
+/** A recovery from one disk, judged by the record of the run that wrote it. */
 import { theCluster } from "@aether/core/cluster/state";
 import { canonicalJson } from "@aether/core/kernel/canonical-json";
 import { makePlainWorld, type PlainWorld } from "@aether/core/kernel/plain-world";

@@ -1,5 +1,5 @@
 /** What has to be so at any moment, looked at now and then: what members count on is there. */
-import { floorsOfLeader } from "@aether/node/member/floors";
+import { watermarksOfLeader } from "@aether/node/member/watermarks";
 import type { CoreStatus } from "@aether/raft/types";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Running, SimNode } from "../cluster/node.ts";
@@ -36,9 +36,9 @@ function checkLeader(status: CoreStatus, leader: Running, { nodes, answers }: Pi
     const why = (): string => `member ${leader.member} counts ${id} up to ${match} (${here}) in term ${term}, which has ${there}`;
     hold(held, "what a leader counts on is held", why);
   }
-  for (const [id, { index }] of floorsOfLeader(status)) {
+  for (const [id, { index }] of watermarksOfLeader(status)) {
     const why = (): string => `member ${leader.member} names ${index} for ${id}, committed is ${status.hard.commit}`;
-    hold(index <= status.hard.commit, "a floor names what is committed", why);
+    hold(index <= status.hard.commit, "a watermark names what is committed", why);
   }
 }
 

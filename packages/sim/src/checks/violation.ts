@@ -1,4 +1,4 @@
-/** What breaks a rule of the simulator ends the life in which it does. */
+/** What breaks a rule of the simulator ends the run in which it does. */
 
 /** A rule of docs/internals/simulator-rules.md did not hold. */
 export class Violation extends Error {

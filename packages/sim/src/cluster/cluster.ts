@@ -1,4 +1,4 @@
-/** The nodes of one life, the network between them, and what everybody in the simulator needs to know of the whole. */
+/** The nodes of one run, the network between them, and what everybody in the simulator needs to know of the whole. */
 import type { Command } from "@aether/core/kernel/command";
 import type { Registry } from "@aether/core/kernel/registry";
 import { applyConfigChange, decodeConfigChange } from "@aether/raft/config-change";
@@ -15,7 +15,7 @@ import type { Answer, Submission } from "@aether/store/types";
 import { presentBuild } from "../builds/build.ts";
 import { Answers } from "../checks/answers.ts";
 import { Candidacies } from "../checks/candidacies.ts";
-import { Owed, type OpenCall } from "../checks/owed.ts";
+import { LivenessCheck, type OpenCall } from "../checks/liveness.ts";
 import { History, isQuorum } from "../checks/history.ts";
 import { hold, Violation } from "../checks/violation.ts";
 import type { Device, DeviceFaults } from "../disk/device.ts";
@@ -61,7 +61,7 @@ export class Cluster {
   onLeads: (node: SimNode) => void = () => undefined;
   /** Sees every piece of a snapshot that a node has received and written, and when all of it counts. */
   onReceived: (node: SimNode, what: "a piece" | "all") => void = () => undefined;
-  /** The first thing that went wrong; the life ends with it. */
+  /** The first thing that went wrong; the run ends with it. */
   violation: Error | null = null;
   readonly answers = new Answers();
   readonly #candidacies = new Candidacies();
@@ -70,7 +70,7 @@ export class Cluster {
   readonly #streams = new Map<string, Stream>();
   /** Submissions that were not answered yet: who took each, and when. */
   readonly #unanswered = new Set<OpenCall>();
-  readonly #owed = new Owed();
+  readonly #liveness = new LivenessCheck();
 
   constructor(plan: Plan) {
     this.plan = plan;
@@ -84,14 +84,14 @@ export class Cluster {
       if (m.t === "vote" || m.t === "preVote") this.observe(() => this.#asksForVotes(envelope));
       if (m.t === "voteResp" && m.granted) this.observe(() => this.#voteIsDurable(envelope, envelope.to));
       if (m.t === "vote") this.observe(() => this.#voteIsDurable(envelope, envelope.from));
-      this.#owed.sends(sender, envelope);
+      this.#liveness.sends(sender, envelope);
       if (m.t !== "app") return;
       for (const { kind, index, term } of m.entries)
         if (kind === Kind.config) this.observe(() => this.#sendsChange(envelope, { index, term }));
     };
     this.network.onArrival = (envelope) => {
       const node = this.nodes.find(({ member }) => member === envelope.to);
-      if (node?.running) this.#owed.arrives(node, node.running, envelope);
+      if (node?.running) this.#liveness.arrives(node, node.running, envelope);
     };
     this.deviceFaults = this.calmDevice;
     this.rules = rulesOf(plan.defect === "diceInRules" ? this.stream("dice") : null);
@@ -189,7 +189,7 @@ export class Cluster {
     this.failed(new Violation("a whole log opens", `${node.name} finds its log ${JSON.stringify(verdict)}`));
   }
 
-  /** Nobody vouched for its disk, or it contradicts itself: right only for one that was put back, or that rotted. */
+  /** Nobody confirmed its disk, or it contradicts itself: right only for one that was put back, or that rotted. */
   refused(node: SimNode, why: string): void {
     this.counts.refused += 1;
     const rotten = node.rotten === node.member || node.stateRotten;
@@ -245,7 +245,7 @@ export class Cluster {
   elected(node: SimNode, { driver, member }: Running, term: number): void {
     const { last, membership } = driver.status();
     this.#candidacies.leads(member, term, membership);
-    this.#owed.leads(node.process);
+    this.#liveness.leads(node.process);
     this.history.leaderHolds(member, term, last.index);
     this.onLeads(node);
   }
@@ -289,12 +289,12 @@ export class Cluster {
 
   /**
    * Would this older image of a disk be found out by whoever is asked? So it must be, when of every membership's other voters any
-   * that suffice for vouching include one with a higher floor on disk: what the product promises to catch (docs/internals/members.md).
+   * that suffice for the rejoin check include one with a higher watermark on disk: what the product promises to catch (docs/internals/members.md).
    */
   wouldFindOut({ member, last, term }: Image): boolean {
     const knows = (id: number): boolean => {
-      const floor = this.nodes.find((node) => node.member === id)?.floorOf(member);
-      return floor !== undefined && (floor.index > last.index || floor.term > term);
+      const watermark = this.nodes.find((node) => node.member === id)?.watermarkOf(member);
+      return watermark !== undefined && (watermark.index > last.index || watermark.term > term);
     };
     return this.memberships().every(({ voters, outgoing }) => {
       const others = [...new Set([...voters, ...outgoing])].filter((id) => id !== member);
@@ -335,7 +335,7 @@ export class Cluster {
 
   /** Looks at what members owe each other and their callers. */
   checkOwed(): void {
-    this.#owed.look(this.nodes, this.#unanswered, this.world.now);
+    this.#liveness.look(this.nodes, this.#unanswered, this.world.now);
   }
 
   /** Commands that a process which still runs has owed an answer for longer than `ms`. */

@@ -1,22 +1,22 @@
-/** A node without a number asks to be taken in, as a daemon without a data folder does, until it is given one. */
+/** A node without a number asks to join, as a daemon without a data folder does, until it is given one. */
 import type { Command } from "@aether/core/kernel/command";
-import type { Place } from "@aether/node/daemon/take-in";
-import type { PeerNotes } from "@aether/node/member/peer-notes";
-import type { Seat } from "@aether/node/member/seats";
+import type { Place } from "@aether/node/daemon/join";
+import type { PeerStatus } from "@aether/node/member/peer-status";
+import type { PeerAddress } from "@aether/node/member/peer-addresses";
 import type { Cluster } from "./cluster.ts";
 import { addressOf, clusterName } from "./names.ts";
 import type { SimNode } from "./node.ts";
-import { gather } from "./notes.ts";
+import { gather } from "./peer-status.ts";
 
 const askMs = 600;
 /** A seed that does not answer within this is not waited for. */
 const commandMs = 1_500;
 
 /**
- * Keeps asking while the node has no number: first what its row says, then to be taken in. Every answer may be lost; then the number
+ * Keeps asking while the node has no number: first what its row says, then to join. Every answer may be lost; then the number
  * it named is never used.
  */
-export function takeIn(cluster: Cluster, node: SimNode, done: () => void): void {
+export function joinCluster(cluster: Cluster, node: SimNode, done: () => void): void {
   const { world } = cluster;
   if (node.asks) return done();
   node.asks = true;
@@ -30,21 +30,22 @@ export function takeIn(cluster: Cluster, node: SimNode, done: () => void): void 
       return done();
     }
     const others = cluster.nodes.filter((other) => other !== node);
-    const notes = await gather(
+    const statuses = await gather(
       cluster,
       node,
       null,
       others.map(({ name }) => addressOf(name)),
     );
-    const place = node.build.findPlace(node.name, notes);
-    // The answer to the question before may have come while the notes did: a node with a number asks for no other.
+    const place = node.build.findPlace(node.name, statuses);
+    // The answer to the question before may have come while the peer statuses did: a node with a number asks for no other.
     if (node.member !== null) return again();
     if (place.v === "out") node.leave();
-    else if (place.v !== "wait" && !formatting && others.length > 0) request(chance.pick(others), place, seatsOf(notes));
+    else if (place.v !== "wait" && !formatting && others.length > 0)
+      request(chance.pick(others), place, peerAddressesOf(statuses));
     world.after(place.v === "wait" ? askMs * (0.5 + chance.next()) : commandMs, null, "ask again", again);
   };
   const again = (): void => void ask().catch((error: unknown) => cluster.failed(error));
-  const request = (target: SimNode, place: Place, seats: readonly Seat[]): void => {
+  const request = (target: SimNode, place: Place, peerAddresses: readonly PeerAddress[]): void => {
     asked += 1;
     const question = asked;
     const address = addressOf(node.name);
@@ -54,28 +55,28 @@ export function takeIn(cluster: Cluster, node: SimNode, done: () => void): void 
     const key = { client: `member:${node.name}`, id: `take-in-${question}-${world.now}` };
     cluster.call(target, { command, actor, request: key }, (answer) => {
       // A late answer names a number that a later question may have retired.
-      if (answer.ok && question === asked) adopt((answer.answer as { readonly member: number }).member, seats);
+      if (answer.ok && question === asked) adopt((answer.answer as { readonly member: number }).member, peerAddresses);
     });
   };
-  const adopt = (member: number, seats: readonly Seat[]): void => {
+  const adopt = (member: number, peerAddresses: readonly PeerAddress[]): void => {
     if (formatting) return;
     formatting = true;
     const begin = (adopted: boolean): void => {
       formatting = false;
       if (!adopted) return;
-      world.tell(node.name, `is taken in as member ${member}`);
+      world.tell(node.name, `joins as member ${member}`);
       node.start();
     };
     const self = { name: node.name, member, address: addressOf(node.name) };
-    const known = [...seats.filter(({ name }) => name !== node.name), self];
+    const known = [...peerAddresses.filter(({ name }) => name !== node.name), self];
     node.format(member, null, known).then(begin, (error: unknown) => cluster.failed(error));
   };
   again();
 }
 
 /** Whom the one that has applied most knows of. */
-function seatsOf(notes: readonly PeerNotes[]): readonly Seat[] {
-  const best = notes.toSorted((a, b) => b.applied - a.applied)[0];
+function peerAddressesOf(statuses: readonly PeerStatus[]): readonly PeerAddress[] {
+  const best = statuses.toSorted((a, b) => b.applied - a.applied)[0];
   return (best?.nodes ?? []).flatMap(({ name, member, address }) => (address === null ? [] : [{ name, member, address }]));
 }
 

@@ -1,8 +1,8 @@
 /** One node: a disk that stays, and now and then a process on it. */
-import type { Floor, Floors } from "@aether/node/member/floors";
+import type { Watermark, Watermarks } from "@aether/node/member/watermarks";
 import type { Gateway } from "@aether/node/gateway/gateway";
-import type { PeerNotes } from "@aether/node/member/peer-notes";
-import type { Seat } from "@aether/node/member/seats";
+import type { PeerStatus } from "@aether/node/member/peer-status";
+import type { PeerAddress } from "@aether/node/member/peer-addresses";
 import type { Driver } from "@aether/raft/driver/driver";
 import type { EntryId, LogStorage, NodeId, OpenVerdict } from "@aether/raft/types";
 import { decodeHard, hardKey } from "@aether/store/log/keys";
@@ -55,16 +55,16 @@ export class SimNode {
   opened: Opened | null = null;
   running: Running | null = null;
   /** What the process knows of others' disks. */
-  floors: Floors | null = null;
+  watermarks: Watermarks | null = null;
   /** What the others said in the newest round of its process. */
-  heard: readonly PeerNotes[] = [];
+  heard: readonly PeerStatus[] = [];
   /** Whom it was told of when its disk was formatted. */
-  seats: readonly Seat[] = [];
+  peerAddresses: readonly PeerAddress[] = [];
   /** Taken when a process ended, some time ago. */
   image: Image | null = null;
   /** Its disk is an older image of itself, which nobody has found out yet. */
   stale = false;
-  /** It asks to be taken in. */
+  /** It asks to join. */
   asks = false;
   /** It was told to leave; it stays if the rules refuse. */
   leaving = false;
@@ -112,7 +112,7 @@ export class SimNode {
   }
 
   /** Formats an empty disk; with voters, as one of the first members. False when the node was given another number meanwhile. */
-  async format(member: NodeId, firstVoters: readonly NodeId[] | null, seats: readonly Seat[]): Promise<boolean> {
+  async format(member: NodeId, firstVoters: readonly NodeId[] | null, peerAddresses: readonly PeerAddress[]): Promise<boolean> {
     const disk = this.disk.retired();
     const formatting = new Process(`${this.name}+`);
     const device = new Device(this.#cluster.world, formatting, () => this.#cluster.calmDevice, this.#cluster.stream("format"));
@@ -120,7 +120,7 @@ export class SimNode {
     if (this.member !== null) return false;
     this.member = member;
     this.disk = disk;
-    this.seats = seats;
+    this.peerAddresses = peerAddresses;
     return true;
   }
 
@@ -215,9 +215,9 @@ export class SimNode {
   }
 
   /** What its disk says of another member, whatever its process may have learned since. */
-  floorOf(member: NodeId): Floor | undefined {
-    const { text } = this.disk.floors;
-    const file = text === null ? null : (JSON.parse(text) as { readonly floors: Readonly<Record<string, Floor>> });
+  watermarkOf(member: NodeId): Watermark | undefined {
+    const { text } = this.disk.watermarks;
+    const file = text === null ? null : (JSON.parse(text) as { readonly floors: Readonly<Record<string, Watermark>> });
     return file?.floors[String(member)];
   }
 
@@ -246,7 +246,7 @@ export class SimNode {
     this.process = null;
     this.opened = null;
     this.running = null;
-    this.floors = null;
+    this.watermarks = null;
     this.#device = null;
   }
 

@@ -1,4 +1,4 @@
-/** The product's log and state machine with somebody looking on: what they do is told to the life's history, and done. */
+/** The product's log and state machine with somebody looking on: what they do is told to the run's history, and done. */
 import {
   type Entry,
   Kind,

@@ -1,6 +1,6 @@
 /**
- * A process on a node's disk puts the product's parts together as aetherd does: log, event store, the vouching of others,
- * driver, the rounds of notes, the leader's duties.
+ * A process on a node's disk puts the product's parts together as aetherd does: log, event store, the rejoin check,
+ * driver, the rounds of peer statuses, the leader's duties.
  */
 import type { Boot, LogStorage, NodeId, OpenVerdict, SnapshotStore } from "@aether/raft/types";
 import type { EventStore, EventStoreOptions } from "@aether/store/types";
@@ -11,7 +11,7 @@ import type { makeProcessClock } from "../world/process-clock.ts";
 import type { Process } from "../world/world.ts";
 import type { Cluster } from "./cluster.ts";
 import { startDuties } from "./duties.ts";
-import { startRounds, vouch } from "./notes.ts";
+import { startRounds, checkRejoin } from "./peer-status.ts";
 import { clusterId } from "./names.ts";
 import type { SimNode } from "./node.ts";
 import { observedLog, observedPorts, observedStore, openWholeSnapshots } from "./observed.ts";
@@ -31,14 +31,20 @@ export async function startOn(parts: StartParts): Promise<void> {
   const { cluster, node, process, device, clock } = parts;
   const { world, history, plan } = cluster;
   const member = node.member as NodeId;
-  const floors = await node.build.openFloorsOn(node.disk.floors.on(device), clusterId);
-  node.floors = floors;
+  const watermarks = await node.build.openWatermarksOn(node.disk.watermarks.on(device), clusterId);
+  node.watermarks = watermarks;
   const { torn } = node.disk.log.database;
   const identity = { clusterId, nodeId: member };
-  const floor = floors.of(member)?.index ?? 0;
+  const watermark = watermarks.of(member)?.index ?? 0;
   const ports = observedPorts(cluster, node, node.disk.log.ports(device));
   const pace = { everyMs: 100, everyEntries: 16 };
-  const { verdict, storage } = await node.build.startLog(ports, identity, { clock, torn, cacheBytes: 16 * 1024, pace, floor });
+  const { verdict, storage } = await node.build.startLog(ports, identity, {
+    clock,
+    torn,
+    cacheBytes: 16 * 1024,
+    pace,
+    floor: watermark,
+  });
   if (storage === undefined) return node.lost(verdict);
   const { view } = storage;
   history.standsOn(member, view.first() - 1);
@@ -60,7 +66,7 @@ export async function startOn(parts: StartParts): Promise<void> {
   node.stateRotten = false;
   const opened = { member, store, storage, last: boot.last, term: boot.hard.term };
   node.opened = opened;
-  const refused = await vouch(cluster, node, process, opened);
+  const refused = await checkRejoin(cluster, node, process, opened);
   if (refused !== null) return cluster.refused(node, refused);
   cluster.takesPart(node);
   const endpoint = cluster.network.join(member, node.name, process, snapshots, node.build);
@@ -87,7 +93,7 @@ export async function startOn(parts: StartParts): Promise<void> {
   world.tell(node.name, `runs as member ${member}, log ${view.first()}..${view.last().index}, applied ${store.applied}`);
   node.heard = [];
   startDuties(parts, running);
-  startRounds(cluster, node, process, running, floors);
+  startRounds(cluster, node, process, running, watermarks);
 }
 
 const raftPace = ({ tickMs, electionTicks, heartbeatTicks }: Cluster["plan"]) => ({ tickMs, electionTicks, heartbeatTicks });

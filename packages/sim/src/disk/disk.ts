@@ -1,4 +1,4 @@
-import type { TextFile } from "@aether/node/member/floors";
+import type { TextFile } from "@aether/node/member/watermarks";
 import type { Stream } from "../world/stream.ts";
 import type { Device } from "./device.ts";
 import { LogDisk } from "./log-disk.ts";
@@ -13,22 +13,22 @@ export class Disk {
   readonly snapshots: FileDisk;
   readonly backups: FolderDisk;
   /** What it knows of others' disks; it outlives a log that is retired. */
-  readonly floors: SmallFile;
+  readonly watermarks: SmallFile;
 
   constructor(
-    { log, state, snapshots, backups, floors }: Pick<Disk, "log" | "state" | "snapshots" | "backups" | "floors"> = {
+    { log, state, snapshots, backups, watermarks }: Pick<Disk, "log" | "state" | "snapshots" | "backups" | "watermarks"> = {
       log: new LogDisk(),
       state: new StateFolder(),
       snapshots: new FileDisk(),
       backups: new FolderDisk(),
-      floors: new SmallFile(),
+      watermarks: new SmallFile(),
     },
   ) {
     this.log = log;
     this.state = state;
     this.snapshots = snapshots;
     this.backups = backups;
-    this.floors = floors;
+    this.watermarks = watermarks;
   }
 
   /** Gives what became of the snapshots' files. Backups have a stream of chance of their own. */
@@ -36,31 +36,31 @@ export class Disk {
     this.backups.crash(ofBackups);
     this.log.crash(stream);
     this.state.crash(stream);
-    this.floors.crash(stream);
+    this.watermarks.crash(stream);
     return this.snapshots.crash(stream);
   }
 
   /** An image of the whole disk, of a moment in which no process runs on it. */
   clone(): Disk {
-    const { log, state, snapshots, backups, floors } = this;
+    const { log, state, snapshots, backups, watermarks } = this;
     return new Disk({
       log: log.clone(),
       state: state.clone(),
       snapshots: snapshots.clone(),
       backups: backups.clone(),
-      floors: floors.clone(),
+      watermarks: watermarks.clone(),
     });
   }
 
-  /** What stays when the log is moved aside: the floors. */
+  /** What stays when the log is moved aside: the watermarks. */
   retired(): Disk {
-    const { floors } = this;
+    const { watermarks } = this;
     return new Disk({
       log: new LogDisk(),
       state: new StateFolder(),
       snapshots: new FileDisk(),
       backups: new FolderDisk(),
-      floors,
+      watermarks,
     });
   }
 }

@@ -7,10 +7,10 @@ import { type Mutant, mutate } from "./patch.ts";
 export const root = join(import.meta.dirname, "../../../..");
 export const mutantsFolder = join(root, "packages/sim/mutants");
 
-const lives = "packages/sim/src/mutants/lives.ts";
+const runs = "packages/sim/src/mutants/run-seeds.ts";
 
 export interface Copy {
-  /** The program that lives seeds on the copied sources. */
+  /** The program that runs seeds on the copied sources. */
   readonly program: string;
   /** Throws when the mutant does not apply. */
   put(mutant: Mutant): void;
@@ -38,7 +38,7 @@ export function makeCopy(): Copy {
   symlinkSync(join(root, "fixtures"), join(folder, "fixtures"));
   let whole: { readonly path: string; readonly text: string } | null = null;
   return {
-    program: join(folder, lives),
+    program: join(folder, runs),
     put: (mutant) => {
       const path = join(folder, mutant.file);
       const text = readFileSync(path, "utf8");

@@ -5,12 +5,12 @@ import { blockOf, mutantsPage, trustPage } from "../page.ts";
 import { type Copy, makeCopy, mutantsFolder, root } from "./copy.ts";
 import { mutate, parseMutant, readMutants } from "./patch.ts";
 import { knownFirst, merged, mutantsTable, pageOf, readRecord, type Result } from "./record.ts";
-import { livesOf, upTo } from "./trial.ts";
+import { runSeeds, upTo } from "./trial.ts";
 
 const mutants = readMutants(mutantsFolder);
 const source = (file: string): string => readFileSync(join(root, file), "utf8");
 
-/** Three of different floors that are noticed within a handful of lives. */
+/** Three of different floors that are noticed within a handful of runs. */
 const cheap = ["append-not-synced", "dice-in-a-rule", "removes-what-is-not-there"];
 const seeds = 24;
 
@@ -42,18 +42,18 @@ describe("a mutant's trial", () => {
     const mutant = mutants.find((one) => one.name === name);
     if (mutant === undefined) throw new Error(`no mutant is called ${name}`);
     copy.put(mutant);
-    const outcome = await livesOf(copy.program, upTo(seeds));
+    const outcome = await runSeeds(copy.program, upTo(seeds));
     copy.takeOut();
     expect(outcome).toMatchObject({ how: "caught" });
-    if (outcome.how === "caught") expect(await livesOf(copy.program, [outcome.seed])).toEqual({ how: "sound", seeds: 1 });
+    if (outcome.how === "caught") expect(await runSeeds(copy.program, [outcome.seed])).toEqual({ how: "sound", seeds: 1 });
   });
 
   it("does not take a program that does not load for a mutant that was noticed", { timeout: 90_000 }, async () => {
     copy ??= makeCopy();
     const cut = parseMutant("no-program", patch(['-await tell({ told: "loaded" });', '+await tell({ told: "loaded"']));
-    const mutant = { ...cut, file: "packages/sim/src/mutants/lives.ts" };
+    const mutant = { ...cut, file: "packages/sim/src/mutants/run-seeds.ts" };
     copy.put(mutant);
-    expect(await livesOf(copy.program, [1])).toMatchObject({ how: "broken" });
+    expect(await runSeeds(copy.program, [1])).toMatchObject({ how: "broken" });
     copy.takeOut();
   });
 });
@@ -94,7 +94,7 @@ describe("the record of results", () => {
     file: "x.ts",
     how: "caught",
     seed: 7,
-    lives: 7,
+    runs: 7,
     rule: "log matching",
     message: "",
     notCaughtBecause: null,
@@ -119,8 +119,8 @@ describe("the record of results", () => {
   it("shows what was not caught, with the reason or without", () => {
     const results = [
       result("a", {}),
-      result("b", { how: "sound", seed: null, lives: 2_000, rule: null }),
-      result("c", { how: "sound", seed: null, lives: 2_000, rule: null, notCaughtBecause: "it costs time only" }),
+      result("b", { how: "sound", seed: null, runs: 2_000, rule: null }),
+      result("c", { how: "sound", seed: null, runs: 2_000, rule: null, notCaughtBecause: "it costs time only" }),
     ];
     expect(pageOf(results)).toContain("| caught by the simulator | 1 |\n| … by the first seed | 0 |\n| … within 10 seeds | 1 |");
     const page = mutantsTable(results);

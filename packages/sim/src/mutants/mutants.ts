@@ -1,5 +1,5 @@
 /**
- * `npm run mutants`: puts one fault at a time into a copy of the product and lives seeds until the simulator notices. Exit code 0
+ * `npm run mutants`: puts one fault at a time into a copy of the product and runs seeds until the simulator notices. Exit code 0
  * only if it notices every fault that its patch does not excuse.
  */
 import { execFileSync } from "node:child_process";
@@ -20,19 +20,19 @@ import {
   type Trial,
   writeRecord,
 } from "./record.ts";
-import { livesOf, type Outcome, upTo } from "./trial.ts";
+import { runSeeds, type Outcome, upTo } from "./trial.ts";
 import { drawPlan } from "../plan.ts";
 import { runProgram } from "../program.ts";
 
-const usage = `usage: npm run mutants -- [--only NAME,NAME] [--seeds N] [--moods NAME,NAME] [--cores N] [--record] [--page] [--list]
-  --only NAMES   only these mutants
-  --seeds N      the seeds 1 to N are lived on each (default 2000), up to the first that notices; one that has noticed
-                 in the recorded run is tried first
-  --moods NAMES  of these seeds only those whose lives dwell on such things (elections, slowDisks, overwrites, ...)
-  --cores N      mutants at a time (default: all cores)
-  --record       keep the results in packages/sim/results/mutants.json and show them in docs/trust.md
+const usage = `usage: npm run mutants -- [--only NAME,NAME] [--seeds N] [--profiles NAME,NAME] [--cores N] [--record] [--page] [--list]
+  --only NAMES      only these mutants
+  --seeds N         the seeds 1 to N are simulated on each (default 2000), up to the first that notices; one that has noticed
+                    in the recorded run is tried first
+  --profiles NAMES  of these seeds only those whose runs dwell on such things (elections, slowDisks, overwrites, ...)
+  --cores N         mutants at a time (default: all cores)
+  --record          keep the results in packages/sim/results/mutants.json and show them in docs/trust.md
   --page         show what is recorded in docs/trust.md and end
-  --list         print what there is and end
+  --list            print what there is and end
 exit code: 0 every mutant was caught or is excused, 1 one was not, 2 usage
 `;
 
@@ -49,7 +49,16 @@ interface Options {
 function parse(): Options {
   const text = { type: "string" } as const;
   const flag = { type: "boolean", default: false } as const;
-  const options = { only: text, seeds: text, moods: text, cores: text, record: flag, page: flag, list: flag } as const;
+  const options = {
+    only: text,
+    seeds: text,
+    profiles: text,
+    moods: text,
+    cores: text,
+    record: flag,
+    page: flag,
+    list: flag,
+  } as const;
   const { values } = parseArgs({ options });
   const all = readMutants(mutantsFolder);
   const only = values.only?.split(",") ?? all.map(({ name }) => name);
@@ -59,9 +68,9 @@ function parse(): Options {
   if (!Number.isSafeInteger(last) || last < 1) throw new Error("--seeds takes a whole number from 1 on");
   if (!Number.isSafeInteger(cores) || cores < 1 || cores > 256) throw new Error("--cores takes a whole number from 1 to 256");
   const mutants = all.filter(({ name }) => only.includes(name));
-  const moods = values.moods?.split(",");
-  const seeds = upTo(last).filter((seed) => moods === undefined || moods.includes(drawPlan({ seed }).mood));
-  if (seeds.length === 0) throw new Error(`no life up to seed ${last} dwells on ${values.moods}`);
+  const profiles = (values.profiles ?? values.moods)?.split(","); // --moods up to 0.2.0
+  const seeds = upTo(last).filter((seed) => profiles === undefined || profiles.includes(drawPlan({ seed }).profile));
+  if (seeds.length === 0) throw new Error(`no run up to seed ${last} dwells on ${profiles?.join(",")}`);
   return { all, mutants, seeds, cores, record: values.record, page: values.page, list: values.list };
 }
 
@@ -103,28 +112,28 @@ function buildOfSources(): string {
   return git("log", "-1", "--format=%h").trim() + (git("status", "--porcelain") === "" ? "" : "+");
 }
 
-/** Lives the seeds on one mutant. One that is no sounder without the fault has noticed nothing: the next ones are lived. */
+/** Runs the seeds on one mutant. One that is no sounder without the fault has noticed nothing: the next ones are simulated. */
 async function tryOne(copy: Copy, mutant: Mutant, seeds: readonly number[], isSound: SoundWithoutFault): Promise<Trial> {
   for (let at = 0; at < seeds.length;) {
     copy.put(mutant);
-    const outcome = await livesOf(copy.program, seeds.slice(at), mutant.mixed);
+    const outcome = await runSeeds(copy.program, seeds.slice(at), mutant.mixed);
     copy.takeOut();
     if (outcome.how === "sound") break;
-    if (outcome.how === "broken") return { outcome, lives: at };
+    if (outcome.how === "broken") return { outcome, runs: at };
     at = seeds.indexOf(outcome.seed) + 1;
-    if (outcome.how === "hung" || (await isSound(copy, outcome.seed, mutant.mixed))) return { outcome, lives: at };
+    if (outcome.how === "hung" || (await isSound(copy, outcome.seed, mutant.mixed))) return { outcome, runs: at };
   }
-  return { outcome: { how: "sound", seeds: seeds.length }, lives: seeds.length };
+  return { outcome: { how: "sound", seeds: seeds.length }, runs: seeds.length };
 }
 
 type SoundWithoutFault = (copy: Copy, seed: number, mixed: boolean) => Promise<boolean>;
 
-/** Lives a seed on a copy without a fault, once for all mutants that it may have noticed. */
+/** Runs a seed on a copy without a fault, once for all mutants that it may have noticed. */
 function soundWithoutFault(): SoundWithoutFault {
   const known = new Map<string, Promise<Outcome>>();
   return async (copy, seed, mixed) => {
     const key = `${seed} ${mixed}`;
-    const outcome = known.get(key) ?? livesOf(copy.program, [seed], mixed);
+    const outcome = known.get(key) ?? runSeeds(copy.program, [seed], mixed);
     known.set(key, outcome);
     const { how } = await outcome;
     if (how !== "sound") say(`seed ${seed} is broken without a fault as well: it counts for no mutant`);
@@ -132,15 +141,15 @@ function soundWithoutFault(): SoundWithoutFault {
   };
 }
 
-function lineOf({ name, how, seed, rule, lives, seconds, message, notCaughtBecause }: Result): string {
+function lineOf({ name, how, seed, rule, runs, seconds, message, notCaughtBecause }: Result): string {
   const time = `${seconds} s`.padStart(6);
   const title = name.padEnd(44);
   if (how === "caught") {
     const excuse = notCaughtBecause === null ? "" : " (its patch says that it is not)";
     return `${time}  ${title} caught by seed ${seed}: ${rule}${excuse}`;
   }
-  if (how === "sound" && notCaughtBecause !== null) return `${time}  ${title} not caught in ${lives} lives: ${notCaughtBecause}`;
-  return `${time}  ${title} ${how.toUpperCase()} after ${lives} lives ${message.split("\n", 1)[0]}`;
+  if (how === "sound" && notCaughtBecause !== null) return `${time}  ${title} not caught in ${runs} runs: ${notCaughtBecause}`;
+  return `${time}  ${title} ${how.toUpperCase()} after ${runs} runs ${message.split("\n", 1)[0]}`;
 }
 
 /** The first words of every mutant's trial: all patches apply, and the product without them is sound. */
@@ -148,7 +157,7 @@ async function prepare({ mutants }: Options): Promise<string | null> {
   for (const mutant of mutants) mutate(mutant, readFileSync(join(root, mutant.file), "utf8"));
   const copy = makeCopy();
   try {
-    const outcome = await livesOf(copy.program, upTo(4));
+    const outcome = await runSeeds(copy.program, upTo(4));
     return outcome.how === "sound" ? null : `without any fault: ${JSON.stringify(outcome)}`;
   } finally {
     copy.remove();

@@ -19,8 +19,8 @@ export interface Result {
   readonly how: Outcome["how"];
   /** A seed that noticed, the first unless a later one was known from an earlier run; null when none did. */
   readonly seed: number | null;
-  /** Lives lived on the mutant. */
-  readonly lives: number;
+  /** Runs made on the mutant. */
+  readonly runs: number;
   /** The simulator's rule, or the product's own assertion, that was broken. */
   readonly rule: string | null;
   readonly message: string;
@@ -32,11 +32,11 @@ export interface Result {
 
 export interface Trial {
   readonly outcome: Outcome;
-  /** Seeds that were lived, the last one included. */
-  readonly lives: number;
+  /** Seeds that were simulated, the last one included. */
+  readonly runs: number;
 }
 
-export function resultOf(mutant: Mutant, { outcome, lives }: Trial, build: string, seconds: number): Result {
+export function resultOf(mutant: Mutant, { outcome, runs }: Trial, build: string, seconds: number): Result {
   const { name, breaks, file, notCaughtBecause } = mutant;
   const caught = outcome.how === "caught";
   return {
@@ -45,7 +45,7 @@ export function resultOf(mutant: Mutant, { outcome, lives }: Trial, build: strin
     file,
     how: outcome.how,
     seed: caught ? outcome.seed : null,
-    lives,
+    runs,
     rule: caught ? outcome.rule : null,
     message: "message" in outcome ? outcome.message : "",
     notCaughtBecause,
@@ -99,11 +99,11 @@ export function pageOf(results: readonly Result[]): string {
 
 /** Every mutant with the rule that it breaks and what noticed, as docs/internals/mutants.md has them. */
 export function mutantsTable(results: readonly Result[]): string {
-  const rows = results.map(({ name, breaks, seed, rule, how, lives, notCaughtBecause }) => [
+  const rows = results.map(({ name, breaks, seed, rule, how, runs, notCaughtBecause }) => [
     `\`${name}\``,
     breaks,
-    seed === null ? `${how === "sound" ? "not" : how} in ${lives}` : String(seed),
-    rule ?? notCaughtBecause ?? (how === "sound" && lives < seedsMax ? "not run to the end yet" : "**not explained**"),
+    seed === null ? `${how === "sound" ? "not" : how} in ${runs}` : String(seed),
+    rule ?? notCaughtBecause ?? (how === "sound" && runs < seedsMax ? "not run to the end yet" : "**not explained**"),
   ]);
   return table(["mutant", "the rule it breaks", "seed", "what notices"], rows);
 }

@@ -1,7 +1,7 @@
 /**
  * The worst day: of one member's disk an image is taken when the faults are at their end, as a crash would leave it, and all other
- * disks are taken for gone. The life goes on; at its end the image is recovered as `aether cluster recover` does it, and judged by the
- * life's own record (checks/recovered.ts). Once in a while the recovery is killed at a write, and begun again from the image.
+ * disks are taken for gone. The run goes on; at its end the image is recovered as `aether cluster recover` does it, and judged by the
+ * run's own record (checks/recovered.ts). Once in a while the recovery is killed at a write, and begun again from the image.
  */
 import type { SnapshotStore } from "@aether/raft/types";
 import { openEventStoreOn, type StateFolders } from "@aether/store/events/open";
@@ -40,7 +40,7 @@ export class LastDisk {
   readonly #image: Disk;
   readonly #left: LeftDisk;
 
-  /** An image of some member's disk; null when this life is not one that ends so, or nobody has a disk that says anything. */
+  /** An image of some member's disk; null when this run is not one that ends so, or nobody has a disk that says anything. */
   static take(cluster: Cluster): LastDisk | null {
     const chance = cluster.stream("last disk");
     if (!chance.chance(cluster.plan.recovers)) return null;
@@ -62,7 +62,7 @@ export class LastDisk {
     this.#left = left;
   }
 
-  /** What the life waits for is {@link done}; a violation ends it. */
+  /** What the run waits for is {@link done}; a violation ends it. */
   recover(): void {
     const { world } = this.#cluster;
     const { name, member, last } = this.#left;

@@ -6,13 +6,13 @@ import { blockOf, trustPage } from "../page.ts";
 import { putRecord, readRecords, type SoakRecord, soakPage } from "./record.ts";
 import { Soak } from "./soak.ts";
 
-const record = (run: string, lives: number): SoakRecord => ({
+const record = (run: string, runs: number): SoakRecord => ({
   run,
   commit: "0123456789abcdef",
   machine: "a machine",
   from: 1,
-  to: lives,
-  lives,
+  to: runs,
+  runs,
   broken: [],
   virtualS: 3_600,
   steps: 10,
@@ -33,7 +33,7 @@ describe("records of soaks", () => {
     await Promise.all(["b", "c", "d"].map((run) => putRecord(record(run, 1), path)));
     await putRecord(record("a", 7), path);
     const records = await readRecords(path);
-    expect(Object.fromEntries(records.map(({ run, lives }) => [run, lives]))).toEqual({ a: 7, b: 1, c: 1, d: 1 });
+    expect(Object.fromEntries(records.map(({ run, runs }) => [run, runs]))).toEqual({ a: 7, b: 1, c: 1, d: 1 });
     expect(records).toHaveLength(4);
     expect(await readdir(folder)).toEqual(["soak.json"]);
   });
@@ -52,24 +52,24 @@ describe("records of soaks", () => {
   });
 });
 
-/** Workers load the whole product before their first life; a crowded machine takes its time over that. */
+/** Workers load the whole product before their first run; a crowded machine takes its time over that. */
 const soakMs = 300_000;
 
 describe("a soak", { timeout: soakMs }, () => {
-  it("lives as many seeds as it is told and counts what happened in them", async () => {
-    const soak = new Soak({ from: 21, cores: 2, lives: 3, minutes: 10, keepGoing: false });
+  it("runs as many seeds as it is told and counts what happened in them", async () => {
+    const soak = new Soak({ from: 21, cores: 2, runs: 3, minutes: 10, keepGoing: false });
     await soak.run();
-    const { from, to, lives, broken, steps, counts } = soak.record({ commit: "c", machine: "m" });
-    expect({ from, to, lives, broken }).toEqual({ from: 21, to: 23, lives: 3, broken: [] });
+    const { from, to, runs, broken, steps, counts } = soak.record({ commit: "c", machine: "m" });
+    expect({ from, to, runs, broken }).toEqual({ from: 21, to: 23, runs: 3, broken: [] });
     expect(steps).toBeGreaterThan(1_000);
     expect(counts["history.applied"]).toBeGreaterThan(10);
   });
 
-  it("begins no further life when it is told to end", async () => {
-    const soak = new Soak({ from: 21, cores: 1, lives: 1_000, minutes: 10, keepGoing: false });
+  it("begins no further run when it is told to end", async () => {
+    const soak = new Soak({ from: 21, cores: 1, runs: 1_000, minutes: 10, keepGoing: false });
     const running = soak.run();
     soak.end();
     await running;
-    expect(soak.record({ commit: "c", machine: "m" }).lives).toBeLessThanOrEqual(1);
+    expect(soak.record({ commit: "c", machine: "m" }).runs).toBeLessThanOrEqual(1);
   });
 });

@@ -8,7 +8,7 @@ import { table } from "../page.ts";
 
 export const soakRecords = join(import.meta.dirname, "../../results/soak.json");
 
-export interface BrokenLife {
+export interface BrokenRun {
   readonly seed: number;
   readonly message: string;
 }
@@ -16,7 +16,7 @@ export interface BrokenLife {
 export interface SoakRecord {
   /** Names the run: it is written more than once while it goes on. */
   readonly run: string;
-  /** Commit id of what was lived; "+" when files had been changed since. */
+  /** Commit id of what was simulated; "+" when files had been changed since. */
   readonly commit: string;
   readonly machine: string;
   /** The seeds were run with mixed versions. */
@@ -24,14 +24,14 @@ export interface SoakRecord {
   /** The first seed, and the last that was begun. */
   readonly from: number;
   readonly to: number;
-  readonly lives: number;
-  readonly broken: readonly BrokenLife[];
+  readonly runs: number;
+  readonly broken: readonly BrokenRun[];
   readonly virtualS: number;
   readonly steps: number;
   readonly wallS: number;
   /** Of all threads. */
   readonly cpuS: number;
-  /** What a life counts (LifeReport.counts), summed over all lives. */
+  /** What a run counts (RunReport.counts), summed over all runs. */
   readonly counts: Readonly<Record<string, number>>;
 }
 
@@ -40,7 +40,8 @@ export async function readRecords(path = soakRecords): Promise<readonly SoakReco
     if (error.code === "ENOENT") return "[]";
     throw error;
   });
-  return JSON.parse(text) as SoakRecord[];
+  // Up to 0.2.0 runs were recorded as "lives".
+  return JSON.parse(text.replaceAll('"lives":', '"runs":')) as SoakRecord[];
 }
 
 const triesMax = 100;
@@ -109,7 +110,7 @@ export function soakPage(records: readonly SoakRecord[]): string {
   if (records.length === 0) return "No run is recorded yet.";
   const counts = sumOf(records.map((record) => record.counts));
   const total = (value: (record: SoakRecord) => number): number => records.reduce((sum, record) => sum + value(record), 0);
-  const lives = total((record) => record.lives);
+  const runs = total((record) => record.runs);
   const broken = total((record) => record.broken.length);
   const hours = Math.round(total((record) => record.virtualS) / 3600);
   const asked = (counts["clients.done"] ?? 0) + (counts["clients.refused"] ?? 0) + (counts["clients.open"] ?? 0);
@@ -122,7 +123,7 @@ export function soakPage(records: readonly SoakRecord[]): string {
     ([key]) => key.startsWith("faults.") && !(key in faultNames) && !notFaults.has(key),
   );
   const facts = [
-    ["runs", lives],
+    ["runs", runs],
     ["runs that broke a rule", broken],
     ["hours of virtual time", hours],
     ["events", total((record) => record.steps)],

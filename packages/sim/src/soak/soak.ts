@@ -1,31 +1,31 @@
-/** Life after life in worker threads, with the sums of what happened in them. */
+/** Run after run in worker threads, with the sums of what happened in them. */
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
-import type { LifeReport } from "../life.ts";
-import type { LifeOptions } from "../plan.ts";
-import { type BrokenLife, type SoakRecord, sumOf } from "./record.ts";
+import type { RunReport } from "../simulation.ts";
+import type { RunOptions } from "../plan.ts";
+import { type BrokenRun, type SoakRecord, sumOf } from "./record.ts";
 
 export interface SoakOptions {
   readonly from: number;
-  /** Lives at a time. */
+  /** Runs at a time. */
   readonly cores: number;
-  readonly lives: number;
+  readonly runs: number;
   readonly minutes: number;
-  /** Goes on after a broken life. */
+  /** Goes on after a broken run. */
   readonly keepGoing: boolean;
   /** Runs with mixed versions. */
   readonly mixed?: boolean;
-  readonly onBroken?: (life: BrokenLife) => void;
+  readonly onBroken?: (simulation: BrokenRun) => void;
 }
 
 /**
- * A life takes well under a second on a quiet machine. One that takes so many seconds will not end. They are counted one by one, so
+ * A run takes well under a second on a quiet machine. One that takes so many seconds will not end. They are counted one by one, so
  * that those in which this process was stopped, or its machine slept, do not count.
  */
-const lifeSeconds = 300;
-/** Broken lives kept by seed; beyond them a soak has nothing more to tell. */
+const runSeconds = 300;
+/** Broken runs kept by seed; beyond them a soak has nothing more to tell. */
 const brokenMax = 100;
-/** A life's garbage dies young: with more room for it less is copied. */
+/** A run's garbage dies young: with more room for it less is copied. */
 const resourceLimits = { maxYoungGenerationSizeMb: 64 };
 
 export class Soak {
@@ -33,9 +33,9 @@ export class Soak {
   readonly #run = new Date().toISOString();
   readonly #began = performance.now();
   readonly #cpu = process.cpuUsage();
-  readonly broken: BrokenLife[] = [];
+  readonly broken: BrokenRun[] = [];
   #next: number;
-  #lives = 0;
+  #runs = 0;
   #virtualMs = 0;
   #steps = 0;
   #ended = false;
@@ -46,12 +46,12 @@ export class Soak {
     this.#next = options.from;
   }
 
-  /** Resolves when the last life has ended. */
+  /** Resolves when the last run has ended. */
   async run(): Promise<void> {
     await Promise.all(Array.from({ length: this.#options.cores }, () => this.#work()));
   }
 
-  /** No further life begins. */
+  /** No further run begins. */
   end(): void {
     this.#ended = true;
   }
@@ -59,8 +59,8 @@ export class Soak {
   progress(): string {
     const seconds = (performance.now() - this.#began) / 1000;
     const hours = (this.#virtualMs / 3_600_000).toFixed(2);
-    const rate = (this.#lives / Math.max(1, seconds)).toFixed(1);
-    return `${this.#lives} lives, ${this.broken.length} broken, ${hours} h lived in ${seconds.toFixed(0)} s, ${rate} lives/s`;
+    const rate = (this.#runs / Math.max(1, seconds)).toFixed(1);
+    return `${this.#runs} runs, ${this.broken.length} broken, ${hours} h simulated in ${seconds.toFixed(0)} s, ${rate} runs/s`;
   }
 
   record(facts: Pick<SoakRecord, "commit" | "machine">): SoakRecord {
@@ -71,7 +71,7 @@ export class Soak {
       ...(this.#options.mixed === true ? { mixed: true } : {}),
       from: this.#options.from,
       to: this.#next - 1,
-      lives: this.#lives,
+      runs: this.#runs,
       broken: this.broken,
       virtualS: Math.round(this.#virtualMs / 1000),
       steps: this.#steps,
@@ -81,7 +81,7 @@ export class Soak {
     };
   }
 
-  /** One worker; it is replaced when a life has ended it. */
+  /** One worker; it is replaced when a run has ended it. */
   async #work(): Promise<void> {
     while (this.#goesOn()) {
       const worker = new Worker(join(import.meta.dirname, "worker.ts"), { resourceLimits });
@@ -89,9 +89,9 @@ export class Soak {
         while (this.#goesOn()) {
           const seed = this.#next;
           this.#next += 1;
-          const lived = await ask(worker, { seed, mixed: this.#options.mixed === true });
-          this.#take(seed, lived);
-          if (lived instanceof Error) break;
+          const simulated = await ask(worker, { seed, mixed: this.#options.mixed === true });
+          this.#take(seed, simulated);
+          if (simulated instanceof Error) break;
         }
       } finally {
         await worker.terminate();
@@ -100,31 +100,31 @@ export class Soak {
   }
 
   #goesOn(): boolean {
-    const { from, lives, minutes, keepGoing } = this.#options;
+    const { from, runs, minutes, keepGoing } = this.#options;
     const inTime = performance.now() - this.#began < minutes * 60_000;
     const sound = this.broken.length < (keepGoing ? brokenMax : 1);
-    return !this.#ended && inTime && sound && this.#next < from + lives;
+    return !this.#ended && inTime && sound && this.#next < from + runs;
   }
 
-  #take(seed: number, lived: LifeReport | Error): void {
-    this.#lives += 1;
-    if (lived instanceof Error) return this.#break({ seed, message: `the simulator itself: ${lived.message}` });
-    this.#virtualMs += lived.virtualMs;
-    this.#steps += lived.steps;
-    this.#counts = sumOf([this.#counts, lived.counts]);
-    if (lived.violation !== null) this.#break({ seed, message: lived.violation.message });
+  #take(seed: number, simulated: RunReport | Error): void {
+    this.#runs += 1;
+    if (simulated instanceof Error) return this.#break({ seed, message: `the simulator itself: ${simulated.message}` });
+    this.#virtualMs += simulated.virtualMs;
+    this.#steps += simulated.steps;
+    this.#counts = sumOf([this.#counts, simulated.counts]);
+    if (simulated.violation !== null) this.#break({ seed, message: simulated.violation.message });
   }
 
-  #break(life: BrokenLife): void {
-    this.broken.push(life);
-    this.#options.onBroken?.(life);
+  #break(simulation: BrokenRun): void {
+    this.broken.push(simulation);
+    this.#options.onBroken?.(simulation);
   }
 }
 
 /** What came of the seed; an error when it ended the worker, or did not end. */
-function ask(worker: Worker, life: LifeOptions): Promise<LifeReport | Error> {
+function ask(worker: Worker, simulation: RunOptions): Promise<RunReport | Error> {
   return new Promise((resolve) => {
-    const end = (what: LifeReport | Error): void => {
+    const end = (what: RunReport | Error): void => {
       clearInterval(patience);
       worker.off("message", end).off("error", end).off("exit", exited);
       resolve(what);
@@ -133,9 +133,9 @@ function ask(worker: Worker, life: LifeOptions): Promise<LifeReport | Error> {
     let seconds = 0;
     const patience = setInterval(() => {
       seconds += 1;
-      if (seconds === lifeSeconds) end(new Error(`no end within ${lifeSeconds} s`));
+      if (seconds === runSeconds) end(new Error(`no end within ${runSeconds} s`));
     }, 1_000);
     worker.on("message", end).on("error", end).on("exit", exited);
-    worker.postMessage(life, []);
+    worker.postMessage(simulation, []);
   });
 }

@@ -1,10 +1,10 @@
-/** Lives the seeds it is sent, one after the other, and sends back what came of each. */
+/** Runs the seeds it is sent, one after the other, and sends back what came of each. */
 import { parentPort } from "node:worker_threads";
-import { live } from "../life.ts";
-import type { LifeOptions } from "../plan.ts";
+import { simulate } from "../simulation.ts";
+import type { RunOptions } from "../plan.ts";
 
-parentPort?.on("message", (options: LifeOptions) => {
-  live(options).then(
+parentPort?.on("message", (options: RunOptions) => {
+  simulate(options).then(
     (report) => parentPort?.postMessage({ ...report, timeline: [] }, []),
     (error: unknown) => {
       throw error;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { oldBuild, presentBuild } from "../builds/build.ts";
-import { live } from "../life.ts";
+import { simulate } from "../simulation.ts";
 import { commandFor } from "../shrink.ts";
 import { sumOf } from "../soak/record.ts";
 
@@ -18,7 +18,7 @@ describe("mixed versions", { timeout: 600_000 }, () => {
   it("break no rule while a cluster is upgraded, partly taken back and finalized", async () => {
     const all: Readonly<Record<string, number>>[] = [];
     for (const seed of seeds) {
-      const { violation, counts } = await live({ seed, mixed: true });
+      const { violation, counts } = await simulate({ seed, mixed: true });
       expect({ again: commandFor({ seed, mixed: true }), violation }).toEqual({ again: expect.any(String), violation: null });
       all.push(counts);
     }
@@ -31,6 +31,6 @@ describe("mixed versions", { timeout: 600_000 }, () => {
 
   it("repeat bit for bit", async () => {
     const options = { seed: 3, mixed: true };
-    expect(await live(options)).toEqual(await live(options));
+    expect(await simulate(options)).toEqual(await simulate(options));
   });
 });

@@ -8,7 +8,7 @@ export interface ClockFaults {
   wallOffsetMs: number;
 }
 
-/** Wall time at the beginning of every life: any day will do. */
+/** Wall time at the beginning of every run: any day will do. */
 const epochMs = Date.UTC(2026, 0, 1);
 
 /** The clock that driver, log and event store of one process wait by. Its timers die with the process. */

@@ -2,16 +2,16 @@ import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { expect, it } from "vitest";
 
-/** Lives in a thread of its own and counts what the life asks of the real event loop, by kind of resource. */
+/** Runs in a thread of its own and counts what the run asks of the real event loop, by kind of resource. */
 const counting = `
   const { createHook } = require("node:async_hooks");
   const { parentPort, workerData } = require("node:worker_threads");
   const asked = {};
   const hook = createHook({ init: (_, type) => { asked[type] = (asked[type] ?? 0) + 1; } });
-  import(workerData).then(async ({ live }) => {
-    await live({ seed: 5, forMs: 500 });
+  import(workerData).then(async ({ simulate }) => {
+    await simulate({ seed: 5, forMs: 500 });
     hook.enable();
-    const { steps, violation } = await live({ seed: 5, forMs: 4_000 });
+    const { steps, violation } = await simulate({ seed: 5, forMs: 4_000 });
     hook.disable();
     parentPort.postMessage({ asked, steps, violation });
   });
@@ -27,10 +27,10 @@ interface Told {
 }
 
 it(
-  "a life asks the real event loop for nothing: what it waits for comes from promises and from the world",
+  "a run asks the real event loop for nothing: what it waits for comes from promises and from the world",
   { timeout: threadMs },
   async () => {
-    const worker = new Worker(counting, { eval: true, workerData: join(import.meta.dirname, "../life.ts") });
+    const worker = new Worker(counting, { eval: true, workerData: join(import.meta.dirname, "../simulation.ts") });
     const { asked, steps, violation } = await new Promise<Told>((resolve, reject) => {
       worker.once("message", resolve).once("error", reject);
     });

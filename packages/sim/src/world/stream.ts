@@ -1,6 +1,6 @@
 /**
- * Chance, one stream per concern: what the network draws does not move when the load draws more or less, so that a life
- * with one kind of fault taken out is otherwise the same life.
+ * Chance, one stream per concern: what the network draws does not move when the load draws more or less, so that a run
+ * with one kind of fault taken out is otherwise the same run.
  */
 export interface Stream {
   /** Uniform in [0, 1). */
@@ -16,7 +16,7 @@ export interface Stream {
   around(mean: number): number;
 }
 
-/** The stream of one concern in the life of one seed: sfc32 (Doty-Humphrey), seeded with a hash of both. */
+/** The stream of one concern in the run of one seed: sfc32 (Doty-Humphrey), seeded with a hash of both. */
 export function makeStream(seed: number, concern: string): Stream {
   let [a, b, c, d] = [seed >>> 0, Math.floor(seed / 2 ** 32) >>> 0, hashOf(concern), 1];
   const next = (): number => {

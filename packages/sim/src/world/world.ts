@@ -14,7 +14,7 @@ interface Happening {
   run: (() => void) | undefined;
 }
 
-/** A life whose queue grows past this spins. */
+/** A run whose queue grows past this spins. */
 const waitingMax = 200_000;
 /** Lines kept of the timeline; the oldest go. */
 const linesMax = 100_000;
@@ -22,7 +22,7 @@ const linesMax = 100_000;
 const stepsPerTurn = 4_096;
 /**
  * All promises that can settle do, with all ticks, before this returns: what Node itself does after each callback of its loop.
- * A life has some twenty thousand events; to wait for a turn of the loop after each took half of its time.
+ * A run has some twenty thousand events; to wait for a turn of the loop after each took half of its time.
  */
 const { _tickCallback: settle } = process as typeof process & { readonly _tickCallback: () => void };
 const float = new Float64Array(1);
@@ -55,7 +55,7 @@ export class Process {
 }
 
 export class World {
-  /** Virtual milliseconds since the life began. */
+  /** Virtual milliseconds since the run began. */
   now = 0;
   /** Events that have happened. */
   steps = 0;
@@ -68,7 +68,7 @@ export class World {
 
   /** Lets `run` happen in `ms`; returns the canceller. */
   after(ms: number, owner: Process | null, label: string, run: () => void): () => void {
-    if (this.#queue.length >= waitingMax) throw new Error(`${waitingMax} events wait: the life spins (${label})`);
+    if (this.#queue.length >= waitingMax) throw new Error(`${waitingMax} events wait: the run spins (${label})`);
     const happening: Happening = { at: this.now + Math.max(0, ms), order: (this.#order += 1), owner, label, run };
     push(this.#queue, happening);
     return () => {
@@ -127,7 +127,7 @@ export class World {
    * Runs event after event until `until` says so or virtual time passes `deadline`. True when `until` was met. Rejects with
    * what an event or `afterStep` throws.
    *
-   * Between two events all promises settle. That is all there is to wait for, as nothing that lives here uses the real event
+   * Between two events all promises settle. That is all there is to wait for, as nothing that runs here uses the real event
    * loop (a test sees to that). Now and then the loop gets a turn all the same, for whoever else is in this thread.
    */
   run(deadline: number, until: () => boolean, afterStep: () => void): Promise<boolean> {

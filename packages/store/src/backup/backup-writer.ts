@@ -1,6 +1,6 @@
 /**
  * Writes the state of a cluster into its repository, commit after commit, and only what changed since the one before. A state is one
- * moment's: few things are taken from the present rows in one go, many from a frozen state while the present goes on.
+ * log position's: few things are taken from the present rows in one go, many from a frozen state while the present goes on.
  *
  * Killed anywhere it leaves the branch where it was or at the new commit. The same state of the same cluster, on top of the same commit and
  * for the same cause, is the same commit whoever writes it.
@@ -13,7 +13,7 @@ import { Folders } from "../git/folders.ts";
 import { BranchMoved, Repository } from "../git/repository.ts";
 import { Steps } from "../git/steps.ts";
 import { noPace, sharingPace, type Pace } from "../pace.ts";
-import type { EventStore, Moment, StoreTiming } from "../types.ts";
+import type { EventStore, LogPosition, StoreTiming } from "../types.ts";
 import { checkFollows, CommitMaker, type CommitMade, type Head } from "./commit-maker.ts";
 import { Gathered, idOf, nounOf, type Thing } from "./gathered.ts";
 import { manifestOf } from "./reading.ts";
@@ -45,7 +45,7 @@ export interface BackupOptions {
 
 interface Written {
   readonly made: CommitMade;
-  readonly moment: Moment;
+  readonly moment: LogPosition;
   readonly changed: number;
 }
 
@@ -121,7 +121,7 @@ export class BackupWriter {
     return { commit, index, at, tookMs: timing.now() - began, bytes, things, changed, wanted: manifest.wanted };
   }
 
-  /** The moment is now: rows are immutable, and what is done with them takes its time. */
+  /** At the present position: rows are immutable, and what is done with them takes its time. */
   private async writeFew(head: Head, cause: string, force: boolean): Promise<Written | null> {
     const { store } = this.options;
     const moment = store.moment();
@@ -144,7 +144,7 @@ export class BackupWriter {
     const all = this.gathered.lost;
     const frozen = await store.freeze();
     try {
-      // none that had changed by the frozen moment is missing, and of those that changed since the frozen row is taken
+      // none that had changed by the frozen log position is missing, and of those that changed since the frozen row is taken
       const wanted = all ? null : new Set(this.gathered.things());
       const maker = this.maker(head, frozen, all, pace);
       for await (const rows of frozen.rows(wanted === null ? undefined : (thing) => wanted.has(thing)))
@@ -166,7 +166,7 @@ export class BackupWriter {
     }
   }
 
-  private maker(head: Head, moment: Moment, all: boolean, pace: Pace): CommitMaker {
+  private maker(head: Head, moment: LogPosition, all: boolean, pace: Pace): CommitMaker {
     const { registry, cluster, dir, timing, store } = this.options;
     const recoveries = theCluster(store.world)?.row.recoveries ?? [];
     const before = recoveries.map(({ clusterId }) => clusterId);

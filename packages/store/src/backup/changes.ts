@@ -1,6 +1,6 @@
 /** What a commit changes of what is wanted, counted and partly named; and how its message says so. */
 import type { Registry } from "@aether/core/kernel/registry";
-import type { Moment } from "../types.ts";
+import type { LogPosition } from "../types.ts";
 
 export type ChangeKind = "created" | "changed" | "removed";
 /** So many changes are named in a message: the first by noun and id. */
@@ -88,8 +88,8 @@ export interface MessageFacts {
 
 const causeCharsMax = 200;
 
-export function messageOf(changes: Changes, moment: Pick<Moment, "index" | "at">, things: number, cause: string): string {
-  const { index, at } = moment;
+export function messageOf(changes: Changes, position: Pick<LogPosition, "index" | "at">, things: number, cause: string): string {
+  const { index, at } = position;
   const lines = changes.lines();
   return [
     changes.subject(),

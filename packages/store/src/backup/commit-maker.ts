@@ -9,7 +9,7 @@ import { blobOf, commitOf, oidOf, type Oid } from "../git/object.ts";
 import { ObjectPack } from "../git/object-pack.ts";
 import type { Repository } from "../git/repository.ts";
 import type { Steps } from "../git/steps.ts";
-import type { Moment } from "../types.ts";
+import type { LogPosition } from "../types.ts";
 import { Changes, messageOf } from "./changes.ts";
 import type { Thing } from "./gathered.ts";
 import { textOf, wantedOf } from "./reading.ts";
@@ -24,7 +24,7 @@ export interface Head {
   readonly folders: Folders;
 }
 
-/** A thing as it is at the moment; undefined when it is not there. */
+/** A thing as it is at that position; undefined when it is not there. */
 export interface TakenThing {
   readonly noun: string;
   readonly id: string;
@@ -36,7 +36,7 @@ export interface CommitParts {
   readonly registry: Registry;
   readonly cluster: { readonly id: string; readonly name: string };
   readonly head: Head;
-  readonly moment: Moment;
+  readonly moment: LogPosition;
   /** Every thing there is will be taken: then the folders are made anew, and what is in the head's and not in them is removed. */
   readonly all: boolean;
   readonly steps: Steps;
@@ -200,13 +200,13 @@ export class CommitMaker {
 }
 
 /**
- * Throws {@link BackupFault} when a commit of this moment cannot come after `head`. `before`: ids of the clusters that this one was recovered
- * from. Their line of commits goes on, also where it ends with entries that did not outlive the recovery: whoever brings back a moment
+ * Throws {@link BackupFault} when a commit of this log position cannot come after `head`. `before`: ids of the clusters that this one was recovered
+ * from. Their line of commits goes on, also where it ends with entries that did not outlive the recovery: whoever brings back a log position
  * holds the digest of a commit against the log.
  */
 export function checkFollows(
   head: Head,
-  moment: Moment,
+  moment: LogPosition,
   cluster: { readonly id: string; readonly name: string },
   before: readonly string[],
   dir: string,

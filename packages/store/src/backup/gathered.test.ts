@@ -38,7 +38,7 @@ describe("what has changed since a commit", () => {
     expect(things(gathered)).toEqual(["setting/a", "setting/b"]);
     expect(gathered.dirty).toBe(true);
     gathered.committed(11);
-    expect(things(gathered), "what came after the commit's moment").toEqual(["setting/b"]);
+    expect(things(gathered), "what came after the commit's log position").toEqual(["setting/b"]);
     expect(gathered.dirty).toBe(true);
     gathered.committed(12);
     expect([things(gathered), gathered.dirty]).toEqual([[], false]);

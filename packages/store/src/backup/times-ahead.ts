@@ -2,7 +2,7 @@
 import { theCluster } from "@aether/core/cluster/state";
 import { aheadLeastMs } from "@aether/core/cluster/times-ahead";
 import type { EventStore } from "../types.ts";
-import { indexAt } from "./moment.ts";
+import { indexAt } from "./world-at.ts";
 
 export interface Stretch {
   /** The entries in it. */

@@ -8,7 +8,7 @@ import type { Oid } from "../git/object.ts";
 export interface BackupMade {
   readonly commit: Oid;
   readonly index: number;
-  /** Unix milliseconds, the moment's. */
+  /** Unix milliseconds, the log position's. */
   readonly at: number;
   readonly tookMs: number;
   /** Of the pack and its index. */
@@ -41,7 +41,7 @@ export interface ThingChange {
   readonly to: unknown;
 }
 
-/** A row as it was at a commit's moment. */
+/** A row as it was at a commit's log position. */
 export interface BackedUpRow {
   readonly noun: string;
   readonly stored: Stored;

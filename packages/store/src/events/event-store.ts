@@ -19,7 +19,7 @@ import type {
   FrozenState,
   IdRange,
   Listing,
-  Moment,
+  LogPosition,
   StateDigest,
   StoreTiming,
   Submission,
@@ -163,7 +163,7 @@ export class MemberEventStore implements EventStore {
     return this.state.digest();
   }
 
-  moment(): Moment {
+  moment(): LogPosition {
     const { applied, at } = this.state;
     return { ...applied, at, chain: this.auditHead().chain };
   }

@@ -17,8 +17,8 @@ import { memberOf, operator } from "@aether/core/testing/rules-bench";
 import type { Answer } from "@aether/store/types";
 import { make as redact } from "effect/Redacted";
 import { makeLog, type Log } from "../../process/log.ts";
-import type { Births } from "../../enrolment/birth.ts";
-import { EnrolmentFailed, type Enrol } from "../../enrolment/enrol.ts";
+import type { Joins } from "../../enrolment/joins.ts";
+import { EnrolmentFailed, type Enrol } from "../../enrolment/provisioner.ts";
 import { ask, makeCall, placesBeside } from "../calls.ts";
 import { FleetHand, type Chore } from "../hand.ts";
 
@@ -44,7 +44,7 @@ const runningMs = 600_000;
 export class FleetWorld {
   readonly world: PlainWorld = makePlainWorld(registry);
   readonly vendor: Vendor;
-  readonly births: Births;
+  readonly joins: Joins;
   readonly lines: string[] = [];
   readonly settings: FleetSettings;
   /** Whom a quorum follows. */
@@ -58,9 +58,9 @@ export class FleetWorld {
   readonly #enrolled = new Set<string>();
   readonly #log: Log;
 
-  constructor(vendor: Vendor, births: Births, settings: FleetSettings) {
+  constructor(vendor: Vendor, joins: Joins, settings: FleetSettings) {
     this.vendor = vendor;
-    this.births = births;
+    this.joins = joins;
     this.settings = settings;
     this.#log = makeLog(
       (line) => this.lines.push(line),
@@ -86,7 +86,7 @@ export class FleetWorld {
     this.say({ type: "MarkClusterReady", id: cluster.name });
     const place = { zone: this.settings.zones[0] ?? "", size: machine.size };
     for (const { name, address } of members) {
-      const asked = await ask(client.compute.ensure(this.births.specOf({ node: name, attempt: 1, ...place })), never);
+      const asked = await ask(client.compute.ensure(this.joins.specOf({ node: name, attempt: 1, ...place })), never);
       if (!asked.ok) throw new Error(asked.error.message);
       this.#enrolled.add(`${name}/1`);
       const instance = asked.value.instance.id;
@@ -116,7 +116,7 @@ export class FleetWorld {
 
   /** The hand of member `id`, in a process of its own. `knows`: whether it has heard of its own deposition. */
   hand(id: number, plan?: FaultPlan, knows: () => boolean = () => true, client = this.vendor.client(plan)): FleetHand {
-    const { vendor, births, world } = this;
+    const { vendor, joins, world } = this;
     const { compute } = client;
     let lastTerm = this.term;
     const believes = (): boolean => {
@@ -130,12 +130,12 @@ export class FleetWorld {
     const dialAt = (address: string): string => address;
     const hasOtherPlace = placesBeside(world, this.settings);
     const isAwake = (): Promise<boolean> => Promise.resolve(this.isAwake);
-    const parts = { compute, births, enrol: this.#enrol, seeds: () => [], dialAt, hasOtherPlace, isAwake };
+    const parts = { compute, joins, enrol: this.#enrol, seeds: () => [], dialAt, hasOtherPlace, isAwake };
     return new FleetHand({
       cluster,
       store,
       settings: this.settings,
-      specOf: births.specOf,
+      specOf: joins.specOf,
       digestOf: specDigest,
       call: (call, signal) => makeCall(parts, call, signal),
       chores: this.chores(client, id),
@@ -192,10 +192,10 @@ export class FleetWorld {
     }
   }
 
-  readonly #enrol = async ({ birth, signal = never }: Pick<Enrol, "birth" | "signal">): Promise<"enrolled"> => {
-    const id = this.rowOf(birth.node)?.id ?? "";
+  readonly #enrol = async ({ joinFile, signal = never }: Pick<Enrol, "joinFile" | "signal">): Promise<"enrolled"> => {
+    const id = this.rowOf(joinFile.node)?.id ?? "";
     if (!this.vendor.isRunning(id)) throw new EnrolmentFailed("unreachable", "nothing answers");
-    this.#enrolled.add(`${birth.node}/${birth.attempt}`);
+    this.#enrolled.add(`${joinFile.node}/${joinFile.attempt}`);
     await this.vendor.clock.sleep(100, signal);
     return "enrolled";
   };
@@ -205,7 +205,7 @@ const never = new AbortController().signal;
 /** Said by a node of itself. */
 const ownNamed: ReadonlySet<string> = new Set(["JoinNode", "RejoinNode"]);
 
-export const birthsGiven = (machine: MachineSpec, zoneOf: (zone: string) => string | undefined) => ({
+export const joinsGiven = (machine: MachineSpec, zoneOf: (zone: string) => string | undefined) => ({
   cluster,
   secret: redact("fleet-test-secret-0123456789abcdef"),
   settings: { nodePort: 7600, bundleUrl: null },

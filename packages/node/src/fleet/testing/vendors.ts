@@ -6,9 +6,9 @@ import { machine as gcpMachine, makeGcpWorld, zones as gcpZones } from "@aether/
 import { makeHetznerWorld } from "@aether/cloud/testing/hetzner/world";
 import { make as redact } from "effect/Redacted";
 import { expect } from "vitest";
-import { makeBirths, type Births } from "../../enrolment/birth.ts";
+import { makeJoins, type Joins } from "../../enrolment/joins.ts";
 import type { FleetHand } from "../hand.ts";
-import { birthsGiven, FleetWorld, type Vendor } from "./fleet-world.ts";
+import { joinsGiven, FleetWorld, type Vendor } from "./fleet-world.ts";
 
 const bare = { publicIp: true, networks: [], firewalls: [], sshKeys: [] };
 const node = "aether-node";
@@ -100,17 +100,17 @@ export const vendors = [
   ["GCP", gcp, gcpZones],
   ["Azure", azure, ["1", "2"]],
 ] as const;
-const made = new Map<string, Promise<Births>>();
-const birthsOf = (machine: MachineSpec): Promise<Births> => {
+const made = new Map<string, Promise<Joins>>();
+const joinsOf = (machine: MachineSpec): Promise<Joins> => {
   const key = JSON.stringify(machine);
-  const known = made.get(key) ?? makeBirths(birthsGiven(machine, (zone) => (zone === "eu-central-1" ? undefined : zone)));
+  const known = made.get(key) ?? makeJoins(joinsGiven(machine, (zone) => (zone === "eu-central-1" ? undefined : zone)));
   made.set(key, known);
   return known;
 };
 
 export async function worldOf(vendor: Vendor, zones: readonly string[], sizes = [vendor.machine.size]): Promise<FleetWorld> {
-  const births = await birthsOf(vendor.machine);
-  const world = new FleetWorld(vendor, births, { zones, sizes, healAfterMs: 120_000 });
+  const joins = await joinsOf(vendor.machine);
+  const world = new FleetWorld(vendor, joins, { zones, sizes, healAfterMs: 120_000 });
   await world.begin();
   return world;
 }

@@ -7,7 +7,7 @@ import { openEventStore } from "@aether/store/events/open";
 import { openLog } from "@aether/store/log/open";
 import { openSnapshots } from "@aether/store/snapshots";
 import { openFolder } from "../../daemon/folder.ts";
-import { openFloors } from "../../member/floors.ts";
+import { openWatermarks } from "../../member/watermarks.ts";
 import { startMember } from "../../member/member.ts";
 import { type FolderReport, type PreparedRecovery, prepareRecovery, type RecoverFolderWish } from "../recover-folder.ts";
 import { OldFolder } from "./old-folder.ts";
@@ -62,7 +62,7 @@ export async function runOn<A>(
 }
 
 async function lead(dir: string, report: FolderReport) {
-  const found = await openFolder(dir, newId, report.member.id, await openFloors(join(dir, "floors.json"), newId));
+  const found = await openFolder(dir, newId, report.member.id, await openWatermarks(join(dir, "floors.json"), newId));
   if (found.v !== "usable") throw new Error(`the recovered folder is ${JSON.stringify(found)}`);
   const nobody = {
     send: () => undefined,

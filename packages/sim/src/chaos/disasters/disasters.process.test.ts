@@ -77,7 +77,7 @@ describe("a disaster", () => {
     },
   );
 
-  it("old disk: refused as below its floor, it rejoins under a new number", async () => {
+  it("old disk: refused as below its watermark, it rejoins under a new number", async () => {
     expect(await strikes(oldDisk(), /old disk/)).toMatch(/n\d +has its old disk/);
     const retired = cluster.nodes.flatMap(({ dataDir }) => readdirSync(dataDir).filter((name) => name.includes("belowFloor")));
     expect(retired).toHaveLength(1);

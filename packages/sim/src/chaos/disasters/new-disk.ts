@@ -1,4 +1,4 @@
-/** A machine comes back with an empty disk: it must be taken in under a new member number, by its name alone. */
+/** A machine comes back with an empty disk: it must join under a new member number, by its name alone. */
 import { mkdir, rm } from "node:fs/promises";
 import type { TestNode } from "@aether/node/testing/cluster-harness";
 import type { Disaster } from "../disaster.ts";

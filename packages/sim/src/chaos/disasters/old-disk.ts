@@ -1,6 +1,6 @@
 /**
  * A machine goes away and returns with the disk of some time ago, whole by all its checksums. The others know that it held
- * more: it must be refused as below its floor, and rejoin by itself under a new member number.
+ * more: it must be refused as below its watermark, and rejoin by itself under a new member number.
  */
 import { cp, rename, rm } from "node:fs/promises";
 import { memberFacts } from "@aether/node/testing/cluster-facts";

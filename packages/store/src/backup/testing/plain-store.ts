@@ -1,13 +1,18 @@
 /** A rules' bench as the store that a writer of backups sees: rows in memory, changed by the commands that are tried on it. */
 import type { RulesBench } from "@aether/core/testing/rules-bench";
 import { registry } from "@aether/core/registry";
-import type { EventStore, FrozenRow, Moment } from "../../types.ts";
+import type { EventStore, FrozenRow, LogPosition } from "../../types.ts";
 
 export type StoreForBackups = Pick<EventStore, "world" | "applied" | "moment" | "freeze" | "onApplied">;
 
 /** It tells nobody what changes: a writer over it is to be opened anew for each backup. */
 export function plainStore(bench: RulesBench): StoreForBackups {
-  const moment = (): Moment => ({ index: bench.world.index, term: 1, at: bench.world.index * 1_000, chain: "ab".repeat(32) });
+  const moment = (): LogPosition => ({
+    index: bench.world.index,
+    term: 1,
+    at: bench.world.index * 1_000,
+    chain: "ab".repeat(32),
+  });
   return {
     world: bench.world,
     get applied() {

@@ -1,0 +1,138 @@
+/** What this node says of itself: to its peers in their rounds, and to anyone who asks for /v1/member. */
+import { featureLevel } from "@aether/core/cluster/feature-level";
+import { aheadLeastMs } from "@aether/core/cluster/times-ahead";
+import type { CoreStatus } from "@aether/raft/types";
+import type { EventStore } from "@aether/store/types";
+import type { Watermark, Watermarks } from "../member/watermarks.ts";
+import { watermarksOfLeader } from "../member/watermarks.ts";
+import type { PeerStatus } from "../member/peer-status.ts";
+import type { Aetherd } from "./aetherd-process.ts";
+import { processUsage } from "../process/usage.ts";
+import { clusterRow, nodeRows } from "../member/rows.ts";
+import { version } from "../process/version.ts";
+
+export interface LeaderSeen {
+  readonly node: string;
+  readonly member: number;
+  readonly address: string;
+}
+
+/** The parts of a phase that peer statuses are made of. */
+function standing(d: Aetherd) {
+  const { phase } = d;
+  if (phase.p === "running") {
+    const { member, store, driver } = phase.services.member;
+    const status = driver.status();
+    return { member, store, status, term: status.hard.term, last: status.last.index };
+  }
+  if (phase.p === "vouching") return { ...phase, status: null };
+  return { member: 0, store: null, status: null, term: 0, last: 0 };
+}
+
+/** Who leads as far as this member knows, once it knows where that is. */
+export function leaderOf(d: Aetherd, store: EventStore): LeaderSeen | null {
+  const { leader } = store.role;
+  const node = d.book.nameOf(store.world, leader);
+  const address = d.book.addressOf(store.world, leader);
+  return leader === 0 || address === undefined || node === undefined ? null : { node, member: leader, address };
+}
+
+/** What this member tells its peers, in any phase. */
+export function ownStatus(d: Aetherd): PeerStatus {
+  const { cluster, node, advertise: address } = d.configuration;
+  const { member, store, status, term, last } = standing(d);
+  const leader = store === null ? null : leaderOf(d, store);
+  const watermarks = watermarksNow(d.watermarks, status);
+  const self = { clusterId: cluster.id, node: node.name, build: version, member, address, clock: Date.now() };
+  return composeStatus({ ...self, ...d.releases.notes(), store, term, last, leader, floors: watermarks });
+}
+
+type Fields = Pick<
+  PeerStatus,
+  | "clusterId"
+  | "node"
+  | "build"
+  | "member"
+  | "address"
+  | "clock"
+  | "term"
+  | "last"
+  | "leader"
+  | "floors"
+  | "uptimeMs"
+  | "upgrading"
+  | "selected"
+>;
+
+/** Peer status from what a node knows; `store` is null while it has none open. */
+export function composeStatus({ store, ...fields }: Fields & { readonly store: EventStore | null }): PeerStatus {
+  return {
+    ...fields,
+    level: featureLevel,
+    clusterLevel: levelOf(store),
+    initialised: store !== null && clusterRow(store.world) !== undefined,
+    applied: store?.applied ?? 0,
+    voters: store?.membership.voters ?? [],
+    learners: store?.membership.learners ?? [],
+    checkpoints: store?.checkpoints ?? [],
+    nodes: store === null ? [] : nodeRows(store.world),
+  };
+}
+
+const levelOf = (store: EventStore | null): number => (store === null ? undefined : clusterRow(store.world)?.featureLevel) ?? 1;
+
+/** What is on file, raised by what a leader knows at this very moment. `status` is null while the member takes no part. */
+export function watermarksNow(watermarks: Watermarks, status: CoreStatus | null): Record<string, Watermark> {
+  if (status !== null) for (const [member, watermark] of watermarksOfLeader(status)) watermarks.raise(member, watermark);
+  return watermarks.all();
+}
+
+/** Another one after each start, also where the process is the same. */
+export const startedAt = Math.round(performance.timeOrigin);
+
+const aheadOf = (ms: number): number => (ms > aheadLeastMs ? ms : 0);
+
+/** A peer that was heard so lately lives, and something keeps this member from connecting to it. */
+const heardLatelyMs = 5_000;
+
+function unreachedBy(d: Aetherd, store: EventStore | null) {
+  if (d.phase.p !== "running" || store === null) return [];
+  return d.phase.services.member.transport.stats().flatMap(({ id, address, heardAgoMs, fault }) => {
+    const isHeard = fault !== "" && heardAgoMs !== null && heardAgoMs < heardLatelyMs;
+    return isHeard ? [{ node: d.book.nameOf(store.world, id) ?? `member ${id}`, member: id, address, why: fault }] : [];
+  });
+}
+
+/** GET /v1/member: never waits for anybody. `role` is the phase while there is no member that takes part. */
+export function memberAnswer(d: Aetherd) {
+  const { cluster, node } = d.configuration;
+  const { member, store, status, term, last } = standing(d);
+  return {
+    node: node.name,
+    member,
+    cluster,
+    role: status === null ? d.phase.p : status.role.state,
+    leader: store === null ? null : leaderOf(d, store),
+    term,
+    commit: status?.hard.commit ?? 0,
+    applied: store?.applied ?? 0,
+    first: store?.stats().first ?? 0,
+    last,
+    digest: store?.stateDigest() ?? null,
+    audit: store?.auditHead() ?? null,
+    version,
+    release: d.releases.status(),
+    featureLevel: levelOf(store),
+    pid: process.pid,
+    started: startedAt,
+    configuration: { index: d.settings.index, restart: d.settings.wantsRestart },
+    voters: store?.membership.voters ?? [],
+    learners: store?.membership.learners ?? [],
+    logAheadMs: store === null ? 0 : aheadOf(store.moment().at - d.clock.now()),
+    clockOffMs: d.clock.offMs,
+    usage: processUsage(),
+    certificate: { until: d.tls.until, fault: d.tls.fault },
+    unreached: unreachedBy(d, store),
+    index: store?.applied ?? 0,
+  };
+}

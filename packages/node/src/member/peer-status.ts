@@ -1,0 +1,93 @@
+/**
+ * What members tell each other once a second besides Raft: how far they are, what they know of others' disks, and their
+ * digests at the checkpoints. Served on GET /v1/peer/notes in every phase, also before this node takes part.
+ */
+import * as Schema from "effect/Schema";
+import { ReleaseId } from "@aether/core/upgrade/release";
+import { WatermarkRecord } from "./watermarks.ts";
+import type { PeerHttp } from "./peer-http.ts";
+
+const Id = Schema.Number.check(Schema.isInt(), Schema.isGreaterThanOrEqualTo(0));
+const Ids = Schema.Array(Id);
+
+export const PeerStatus = Schema.Struct({
+  clusterId: Schema.String,
+  node: Schema.String,
+  /** Version of the program: digests are compared between equal ones only, for another may sum up the same world differently. */
+  build: Schema.String,
+  /** The feature level that it reads; builds that read the first only do not say so. */
+  level: Schema.optional(Id),
+  /** How long this program has run, by a monotonic clock. */
+  uptimeMs: Schema.optional(Schema.Number),
+  /** It is about to restart for an upgrade, or on trial. */
+  upgrading: Schema.optional(Schema.Boolean),
+  /** The release that it runs, where an upgrade has selected one: new nodes fetch it. */
+  selected: Schema.optional(Schema.Struct({ id: ReleaseId, platform: Schema.String })),
+  /** The feature level of the cluster, as far as it has applied. */
+  clusterLevel: Schema.optional(Id),
+  /** 0 while it has no data folder. */
+  member: Id,
+  /** Where it listens; builds of the first release do not say so. */
+  address: Schema.optional(Schema.String),
+  /** What its clock showed when it said this, Unix milliseconds; builds of the first release do not say so. */
+  clock: Schema.optional(Schema.Number),
+  /** The world has a cluster row: the first start is over. */
+  initialised: Schema.Boolean,
+  term: Id,
+  applied: Id,
+  last: Id,
+  leader: Schema.NullOr(Schema.Struct({ node: Schema.String, member: Id, address: Schema.String })),
+  voters: Ids,
+  learners: Ids,
+  /** The durable watermarks that it knows, by member number. */
+  floors: WatermarkRecord,
+  checkpoints: Schema.Array(Schema.Struct({ index: Id, digest: Schema.String })),
+  nodes: Schema.Array(
+    Schema.Struct({
+      name: Schema.String,
+      member: Id,
+      address: Schema.NullOr(Schema.String),
+      duty: Schema.String,
+      /** It has had a data folder before. */
+      joined: Schema.Boolean,
+      left: Schema.Boolean,
+    }),
+  ),
+});
+export type PeerStatus = typeof PeerStatus.Type;
+
+export interface HeardStatus extends PeerStatus {
+  /** How far its clock is ahead of ours, to half the time that the question took. */
+  readonly clockAheadMs?: number;
+}
+
+/** Throws on anything that is no peer status. */
+export const decodePeerStatus = Schema.decodeUnknownSync(PeerStatus);
+
+const path = "/v1/peer/notes";
+
+/**
+ * Asks all addresses at once and gives what those of this cluster said within `timeoutMs`; silence and nonsense are left
+ * out. `addresses` must not name this node itself.
+ */
+export async function gatherStatuses(
+  http: PeerHttp,
+  clusterId: string,
+  addresses: readonly string[],
+  timeoutMs: number,
+): Promise<readonly HeardStatus[]> {
+  const ask = async (address: string): Promise<readonly HeardStatus[]> => {
+    const asked = Date.now();
+    const reply = await http.ask("GET", address, path, timeoutMs);
+    const halfway = (asked + Date.now()) / 2;
+    if (!reply.ok || reply.status !== 200) return [];
+    try {
+      const peer = decodePeerStatus(reply.body);
+      if (peer.clusterId !== clusterId) return [];
+      return [peer.clock === undefined ? peer : { ...peer, clockAheadMs: peer.clock - halfway }];
+    } catch {
+      return [];
+    }
+  };
+  return (await Promise.all(addresses.map(ask))).flat();
+}

@@ -1,0 +1,118 @@
+/**
+ * What daemons say to each other besides Raft, with the product's rules: others confirm a disk before its process takes
+ * part, and once a second everybody hears what the others know.
+ */
+import type { AddressBook } from "@aether/node/member/address-book";
+import type { PeerStatus } from "@aether/node/member/peer-status";
+import type { Watermarks } from "@aether/node/member/watermarks";
+import { Violation } from "../checks/violation.ts";
+import type { Process } from "../world/world.ts";
+import type { Cluster } from "./cluster.ts";
+import { addressOf, clusterId, diskEnds, nameAt } from "./names.ts";
+import type { Opened, Running, SimNode } from "./node.ts";
+
+const askMs = 700;
+const pauseMs = 200;
+
+export const bookOf = (node: SimNode): AddressBook => node.build.makeAddressBook(addressOf(node.name), [], node.peerAddresses);
+
+/** GET /v1/peer/notes of each: there and back over the network; who does not answer in time is left out. */
+export async function gather(
+  cluster: Cluster,
+  from: SimNode,
+  process: Process | null,
+  addresses: readonly string[],
+): Promise<readonly PeerStatus[]> {
+  const asked = addresses.flatMap((address) => cluster.nodes.filter(({ name }) => name === nameAt(address)));
+  const replies = await Promise.all(asked.map((target) => ask(cluster, from, process, target)));
+  return replies.filter((reply) => reply !== null);
+}
+
+function ask(cluster: Cluster, from: SimNode, process: Process | null, target: SimNode): Promise<PeerStatus | null> {
+  const { world, network } = cluster;
+  const chance = cluster.stream("notes");
+  return new Promise((resolve) => {
+    world.after(askMs, process, "no peer status", () => resolve(null));
+    network.pass(from.name, target.name, chance, () => {
+      const asked = target.process;
+      if (asked === null) return;
+      world.within(asked, "asked for peer status", () => {
+        const text = peerStatusOf(target);
+        if (text === null) return;
+        network.pass(target.name, from.name, chance, () => {
+          const heard = (): void => resolve(from.build.decodePeerStatus(JSON.parse(text)));
+          if (process === null) heard();
+          else world.within(process, "peer status", heard);
+        });
+      });
+    });
+  });
+}
+
+/** As they go over the wire; null before the process has looked at its folder. */
+function peerStatusOf({ name, opened, running, watermarks, build, uptimeMs }: SimNode): string | null {
+  if (watermarks === null) return null;
+  const status = running?.driver.status() ?? null;
+  const store = opened?.store ?? null;
+  const [term, last] = [status?.hard.term ?? opened?.term ?? 0, status?.last.index ?? opened?.last.index ?? 0];
+  const known = build.watermarksNow(watermarks, status);
+  const self = { clusterId, node: name, build: build.name, ...(build.featureLevel > 1 ? { uptimeMs } : {}) };
+  const fields = { ...self, member: opened?.member ?? 0, term, last, leader: null, floors: known };
+  return JSON.stringify(build.composeStatus({ ...fields, store }));
+}
+
+/** Resolves with why the disk may not take part, or null. */
+export function checkRejoin(
+  cluster: Cluster,
+  node: SimNode,
+  process: Process,
+  { member, store, last, term }: Opened,
+): Promise<string | null> {
+  const book = bookOf(node);
+  const { voters } = store.membership;
+  return node.build.awaitRejoinCheck({
+    question: { member, voters: voters.length > 0 ? voters : book.seated, applied: store.applied, last, term },
+    ask: (named) => gather(cluster, node, process, book.others(store.world, named)),
+    pause: () => new Promise((resume) => cluster.world.after(pauseMs, process, "rejoin check", resume)),
+    ended: () => !process.alive,
+    onWaiting: () => undefined,
+  });
+}
+
+/** The rounds of a running member, as long as its process lives. */
+export function startRounds(cluster: Cluster, node: SimNode, process: Process, running: Running, watermarks: Watermarks): void {
+  const { store, driver, member } = running;
+  const book = bookOf(node);
+  const wrong = (rule: string, why: string): void => cluster.failed(new Violation(rule, `${node.name} (${member}): ${why}`));
+  const round = {
+    node: node.name,
+    member,
+    build: node.build.name,
+    store,
+    status: () => driver.status(),
+    floors: watermarks,
+    ask: () => gather(cluster, node, process, book.others(store.world)),
+    onHeard: (statuses: readonly PeerStatus[]) => {
+      node.heard = statuses;
+    },
+    ownRow: () => node.build.nodeRows(store.world).find(({ name }) => name === node.name),
+    onAlone: ({ index }: { readonly index: number }) => wrong("equal state digests", `its world differs at checkpoint ${index}`),
+    onDeparture: (departure: { readonly v: "left" } | { readonly v: "removed"; readonly why: string }) => {
+      if (departure.v === "left") node.leave();
+      else wrong("no member ends itself", departure.why);
+    },
+    onError: (error: Error) => cluster.failed(error),
+  };
+  let busy = false;
+  const tick = (): void => {
+    cluster.world.after(node.build.roundMs, process, "round", tick);
+    if (busy) return;
+    busy = true;
+    node.build
+      .runRound(round, () => !process.alive)
+      // A disk that refuses the watermarks is told of, as in the product; the next round writes them.
+      .catch((error: Error) => diskEnds.test(error.message) || cluster.failed(error))
+      .finally(() => (busy = false));
+  };
+  tick();
+}

@@ -1,0 +1,17 @@
+/** Runs seeds one after the other and tells of each, until one breaks a rule. Started by trial.ts in a copy of the sources. */
+import { simulate } from "../simulation.ts";
+import type { FromRuns } from "./trial.ts";
+
+const { seeds, mixed } = JSON.parse(process.argv[2] ?? "") as { seeds: number[]; mixed: boolean };
+const tell = (told: FromRuns): Promise<void> =>
+  new Promise((resolve, reject) => {
+    process.send?.(told, (error: Error | null) => (error === null ? resolve() : reject(error)));
+  });
+
+await tell({ told: "loaded" });
+for (const seed of seeds) {
+  const { violation } = await simulate({ seed, mixed });
+  await tell({ told: "simulated", seed, violation });
+  if (violation !== null) break;
+}
+process.disconnect();
