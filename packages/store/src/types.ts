@@ -188,6 +188,8 @@ export interface EventStore {
    * state: any may have, and there may be a million of them. For controllers. Returns the unsubscriber.
    */
   onApplied(f: (changed: ReadonlySet<string> | null, applied: Index) => void): () => void;
+  /** Called when `role` has changed. Returns the unsubscriber. */
+  onRoleChanged(f: () => void): () => void;
 
   auditRange(from: Index, limit: number): Promise<AuditRange | Compacted>;
   auditHead(): { readonly index: Index; readonly chain: string };

@@ -1,4 +1,5 @@
 import type { CommandType, Rejection } from "./command.ts";
+import type { Controller } from "./controller.ts";
 import type { DomainEvent, EventContext } from "./event.ts";
 import type { Table, World } from "./world.ts";
 
@@ -51,6 +52,8 @@ export interface Noun<R = unknown> extends Table<R> {
    * is as those before have left it, and stand for nothing more themselves. The same on every member: it reads rows and the event.
    */
   readonly expand?: (event: DomainEvent, world: World) => Iterable<DomainEvent>;
+  /** The leader runs it. */
+  readonly controller?: Controller;
   /** Without it the noun's things are in no backup. */
   readonly backup?: BackupFacet<R>;
 }

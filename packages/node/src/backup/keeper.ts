@@ -15,7 +15,8 @@ import { backupFault } from "./fault.ts";
 import { mirror, type MirrorSource } from "./mirror.ts";
 import { holdersOf, settleLine, type PeerCopy } from "./copies.ts";
 import type { RepositoryHome } from "./repository-home.ts";
-import { BackOff, BackupSchedule, causes } from "./schedule.ts";
+import { BackOff } from "../runner/back-off.ts";
+import { BackupSchedule, causes } from "./schedule.ts";
 import { restoreUnderWay } from "./staging.ts";
 
 /** What writes commits; store's BackupWriter. */

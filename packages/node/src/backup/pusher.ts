@@ -8,7 +8,7 @@ import { Untrusted } from "@aether/store/git/remote-faults";
 import type { Answer, EventStore } from "@aether/store/types";
 import type { Log } from "../process/log.ts";
 import { backupFault, type BackupFaultText, shortened } from "./fault.ts";
-import { BackOff } from "./schedule.ts";
+import { BackOff } from "../runner/back-off.ts";
 
 export interface PusherOptions {
   readonly cluster: { readonly name: string };

@@ -47,31 +47,3 @@ export class BackupSchedule {
     else if (this.#firstChange !== null) this.#firstChange = began;
   }
 }
-
-/** Waits that double, and end with what was waited for. */
-export class BackOff {
-  readonly #min: number;
-  readonly #max: number;
-  #wait = 0;
-  #until = Number.NEGATIVE_INFINITY;
-
-  /** Milliseconds. */
-  constructor(min: number, max: number) {
-    this.#min = min;
-    this.#max = max;
-  }
-
-  failed(now: number): void {
-    this.#wait = Math.min(this.#max, Math.max(this.#min, this.#wait * 2));
-    this.#until = now + this.#wait;
-  }
-
-  done(): void {
-    this.#wait = 0;
-    this.#until = Number.NEGATIVE_INFINITY;
-  }
-
-  over(now: number): boolean {
-    return now >= this.#until;
-  }
-}

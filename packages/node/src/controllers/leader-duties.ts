@@ -1,24 +1,20 @@
-/**
- * What only the leader does: it records that it leads, keeps the membership as the rows want it, judges silence, and signs
- * checkpoints. One act at a time; what a deposed leader had begun, the next one finds undone in the rows and does again.
- */
+/** The leader's controllers for the Raft group itself: membership, feature level, checkpoints and clocks. */
 import { LogTimeAhead } from "@aether/core/cluster/events";
 import { featureLevel } from "@aether/core/cluster/feature-level";
 import { aheadLeastMs } from "@aether/core/cluster/times-ahead";
 import { theCluster } from "@aether/core/cluster/state";
-import type { Command } from "@aether/core/kernel/command";
 import type { NodeRow } from "@aether/core/node/state";
 import { upgradeOf } from "@aether/core/upgrade/state";
 import { settledDayMs } from "@aether/core/upgrade/versions";
 import type { NodeId } from "@aether/raft/types";
-import type { Answer } from "@aether/store/types";
 import type { Log } from "../process/log.ts";
 import type { ClusterClock } from "../member/cluster-clock.ts";
 import type { RunningMember } from "../member/member.ts";
 import { settledLevel, type LevelStatus } from "../member/levels.ts";
-import { checkpointDue, type CheckpointPace, checkpointStatement } from "./checkpoint.ts";
-import { makeContactClock, type ContactClock } from "./contact.ts";
-import { makeMembershipKeeper, type MembershipKeeper } from "./membership.ts";
+import type { ControllerContext, NodeController } from "../runner/controller.ts";
+import { checkpointDue, checkpointMs, type CheckpointPace, checkpointStatement } from "./checkpoint.ts";
+import { makeContactClock } from "./contact.ts";
+import { makeMembershipKeeper } from "./membership.ts";
 
 export interface LeaderDutiesOptions {
   readonly cluster: { readonly id: string; readonly name: string };
@@ -46,148 +42,150 @@ export interface LeaderDutiesOptions {
 /** How long a leader's clock is off before it hands over, and between two tries. */
 const wrongClockMs = 5_000;
 const transferMs = 5_000;
-/** Between two looks at rows and clocks. */
-const lookMs = 200;
+/** Between two samples of what changes without an entry: Raft's progress, peer status and clocks. */
+const sampleMs = 200;
 
-/** Starts looking; the function returned ends it. */
-export function startLeaderDuties(o: LeaderDutiesOptions): () => void {
-  const duties = makeLeaderDuties(o);
-  let busy = false;
-  const timer = setInterval(() => {
-    duties.observeRole();
-    if (busy) return;
-    busy = true;
-    void duties
-      .look()
-      .catch((error: unknown) => o.log.error("duty-failed", { message: error instanceof Error ? error.message : String(error) }))
-      .finally(() => (busy = false));
-  }, lookMs);
-  return () => {
-    duties.stopped = true;
-    clearInterval(timer);
+export const leaderControllers = (o: LeaderDutiesOptions): readonly NodeController[] => [
+  membershipController(o),
+  featureLevelController(o),
+  checkpointController(o),
+  clockController(o),
+];
+
+function membershipController({ node, member, now, heardAgoMs, log }: LeaderDutiesOptions): NodeController {
+  const contact = makeContactClock(now);
+  const heardAt = (id: NodeId): number | undefined => {
+    const ago = heardAgoMs(id);
+    return ago === null ? undefined : now() - ago;
+  };
+  const silenceOf = (members: readonly NodeId[]) => contact.ages(members, heardAt);
+  return {
+    name: "membership",
+    watches: ["cluster", "node"],
+    gapMs: sampleMs,
+    onRole: (role) => contact.onRole(role),
+    start: ({ world, submit, wake }) => {
+      const membership = makeMembershipKeeper({ node, world, raft: member.driver, now, silenceOf, submit, log });
+      return {
+        reconcile: async ({ changed, sweep }) => {
+          wake();
+          await membership.look(sweep || changed.size > 0);
+          return [];
+        },
+      };
+    },
   };
 }
 
-/** What has to be called every so often. */
-export interface LeaderDuties {
-  /** Set when nothing more may be begun. */
-  stopped: boolean;
-  observeRole(): void;
-  look(): Promise<void>;
+function featureLevelController(o: LeaderDutiesOptions): NodeController {
+  const { cluster, heard, own, settledMs = settledDayMs, log, member } = o;
+  return {
+    name: "feature-level",
+    watches: ["cluster", "upgrade"],
+    start: ({ world, submit, wakeIn }) => ({
+      reconcile: async () => {
+        const reached = theCluster(world)?.row.featureLevel ?? featureLevel;
+        if (reached >= featureLevel || own === undefined || upgradeOf(world, cluster.name)?.state === "running") return [];
+        wakeIn(sampleMs);
+        const level = settledLevel(
+          member.store,
+          [...heard(), { ...own(), member: member.member, level: featureLevel }],
+          settledMs,
+        );
+        if (level === null) return [];
+        const answer = await submit({ type: "RaiseFeatureLevel", id: cluster.name, level });
+        if (answer.ok) log.info("feature-level", { from: reached, level });
+        else log.warn("feature-level-refused", { level, reason: answer.rejection.reason, message: answer.rejection.message });
+        return [];
+      },
+    }),
+  };
 }
 
-export const makeLeaderDuties = (o: LeaderDutiesOptions): LeaderDuties => new Duties(o);
+function checkpointController({
+  cluster,
+  node,
+  signer,
+  checkpoints,
+  now,
+  member: { store },
+}: LeaderDutiesOptions): NodeController {
+  return {
+    name: "checkpoints",
+    watches: "log",
+    gapMs: sampleMs,
+    start: ({ world, wakeIn }) => {
+      let last = { recordedAt: -1, since: 0 };
+      return {
+        reconcile: () => {
+          const row = theCluster(world)?.row;
+          if (row === undefined) return [];
+          const recordedAt = row.checkpoint?.index ?? 0;
+          if (recordedAt !== last.recordedAt) last = { recordedAt, since: now() };
+          if (!checkpointDue(last, store.applied, now(), checkpoints)) {
+            if (store.applied > recordedAt) wakeIn(last.since + (checkpoints?.ms ?? checkpointMs) - now());
+            return [];
+          }
+          const { index: upTo, chain } = store.auditHead();
+          const facts = { upTo, chain, state: store.stateDigest().digest, signer: node };
+          const signature = signer.sign(checkpointStatement({ clusterId: cluster.id, ...facts }));
+          return [{ type: "RecordCheckpoint", id: cluster.name, ...facts, certificate: signer.certificate, signature }];
+        },
+      };
+    },
+  };
+}
 
-class Duties implements LeaderDuties {
-  stopped = false;
-  readonly #o: LeaderDutiesOptions;
-  readonly #contact: ContactClock;
-  readonly #membership: MembershipKeeper;
-  /** Newest checkpoint seen, and when. */
-  #checkpoint = { recordedAt: 0, since: 0 };
-  /** Since when its clock has been off, or since it last tried to leave the lead because of that. */
-  #wrongSince: number | null = null;
+function clockController(o: LeaderDutiesOptions): NodeController {
+  return {
+    name: "clocks",
+    watches: [],
+    gapMs: sampleMs,
+    start: (context) => {
+      /** Since when this member's clock has been off, or since it last tried to hand over because of that. */
+      let wrongSince: number | null = null;
+      return {
+        reconcile: async () => {
+          context.wake();
+          await recordTimesAhead(o, context);
+          const off = o.clock.offMs ?? 0;
+          wrongSince = off === 0 || theCluster(context.world) === undefined ? null : (wrongSince ?? o.now());
+          if (wrongSince === null || o.now() - wrongSince < wrongClockMs || !context.isActive()) return [];
+          wrongSince = o.now();
+          await transferToSoundClock(o, off);
+          return [];
+        },
+      };
+    },
+  };
+}
 
-  constructor(o: LeaderDutiesOptions) {
-    this.#o = o;
-    this.#contact = makeContactClock(o.now);
-    this.#membership = makeMembershipKeeper({
-      node: o.node,
-      world: o.member.store.world,
-      raft: o.member.driver,
-      now: o.now,
-      silenceOf: (members) => this.#contact.ages(members, (id) => this.#heardAt(id)),
-      submit: (command) => this.submit(command),
-      log: o.log,
-    });
-  }
+/** Once for each time at which the log stands still. Before the feature level allows it, only the status tells. */
+async function recordTimesAhead(
+  { cluster, clock, log, member }: LeaderDutiesOptions,
+  { world, submit }: ControllerContext,
+): Promise<void> {
+  const { at } = member.store.moment();
+  if (at - clock.now() <= aheadLeastMs) return;
+  const row = theCluster(world)?.row;
+  if (row === undefined || row.featureLevel < LogTimeAhead.level || row.timesAhead?.at(-1)?.log === at) return;
+  const answer = await submit({ type: "RecordLogTimeAhead", id: cluster.name, clock: clock.now() });
+  if (answer.ok && answer.changed) log.warn("log-time-ahead", { ms: at - clock.now(), index: answer.index });
+}
 
-  observeRole(): void {
-    const { role } = this.#o.member.store;
-    this.#contact.onRole(role);
-    if (role.state !== "leader") this.#membership.forget();
-  }
-
-  /** One look: does at most one thing of each kind that is due. */
-  async look(): Promise<void> {
-    const { store } = this.#o.member;
-    if (this.stopped || store.role.state !== "leader" || theCluster(store.world) === undefined) return;
-    await this.#membership.look();
-    if (!this.stopped && store.role.state === "leader") await this.#raiseFeatureLevel();
-    if (!this.stopped && store.role.state === "leader") await this.#recordCheckpoint();
-    if (!this.stopped && store.role.state === "leader") await this.#recordTimesAhead();
-    if (!this.stopped && store.role.state === "leader") await this.#leaveToSoundClock();
-  }
-
-  /** Submits as this member. Refusals are for the caller to judge; nothing is retried here, the next look does that. */
-  submit(command: Command): Promise<Answer> {
-    const actor = { name: this.#o.node, role: "member" } as const;
-    return new Promise((resolve) => this.#o.member.store.submit({ command, actor, request: null }, resolve));
-  }
-
-  async #raiseFeatureLevel(): Promise<void> {
-    const { cluster, heard, own, settledMs = settledDayMs, log, member } = this.#o;
-    const reached = theCluster(member.store.world)?.row.featureLevel ?? featureLevel;
-    if (reached >= featureLevel || own === undefined || upgradeOf(member.store.world, cluster.name)?.state === "running") return;
-    const level = settledLevel(member.store, [...heard(), { ...own(), member: member.member, level: featureLevel }], settledMs);
-    if (level === null) return;
-    const answer = await this.submit({ type: "RaiseFeatureLevel", id: cluster.name, level });
-    if (answer.ok) log.info("feature-level", { from: reached, level });
-    else log.warn("feature-level-refused", { level, reason: answer.rejection.reason, message: answer.rejection.message });
-  }
-
-  async #recordCheckpoint(): Promise<void> {
-    const { store } = this.#o.member;
-    const { cluster, node, signer, checkpoints, log, now } = this.#o;
-    const recordedAt = theCluster(store.world)?.row.checkpoint?.index ?? 0;
-    if (recordedAt !== this.#checkpoint.recordedAt || this.#checkpoint.since === 0) {
-      this.#checkpoint = { recordedAt, since: now() };
-    }
-    if (!checkpointDue(this.#checkpoint, store.applied, now(), checkpoints)) return;
-    const { index: upTo, chain } = store.auditHead();
-    const { digest: state } = store.stateDigest();
-    const signature = signer.sign(checkpointStatement({ clusterId: cluster.id, upTo, chain, state, signer: node }));
-    const facts = { upTo, chain, state, signer: node, certificate: signer.certificate, signature };
-    const answer = await this.submit({ type: "RecordCheckpoint", id: cluster.name, ...facts });
-    if (!answer.ok) log.warn("checkpoint-refused", { upTo, reason: answer.rejection.reason, message: answer.rejection.message });
-  }
-
-  /** Once for each time at which the log stands still. Before the feature level allows it, only the status tells. */
-  async #recordTimesAhead(): Promise<void> {
-    const { cluster, clock, log, member } = this.#o;
-    const { at } = member.store.moment();
-    const row = theCluster(member.store.world)?.row;
-    const isKnown = row === undefined || row.featureLevel < LogTimeAhead.level || row.timesAhead?.at(-1)?.log === at;
-    if (isKnown || at - clock.now() <= aheadLeastMs) return;
-    const answer = await this.submit({ type: "RecordLogTimeAhead", id: cluster.name, clock: clock.now() });
-    if (answer.ok && answer.changed) log.warn("log-time-ahead", { ms: at - clock.now(), index: answer.index });
-  }
-
-  /** Entries get the right time from this member too; but whoever reads its clock directly, as certificates do, would be told a wrong one. */
-  async #leaveToSoundClock(): Promise<void> {
-    const { clock, log, member, now } = this.#o;
-    const off = clock.offMs ?? 0;
-    if (off === 0) this.#wrongSince = null;
-    this.#wrongSince ??= off === 0 ? null : now();
-    if (this.#wrongSince === null || now() - this.#wrongSince < wrongClockMs) return;
-    this.#wrongSince = now();
-    const { membership, progress } = member.driver.status();
-    const onDuty = new Set(
-      [...member.store.world.all<NodeRow>("node")].flatMap(({ row }) => (row.duty === "on-duty" ? [row.member] : [])),
-    );
-    const others = membership.voters.filter((id) => id !== member.member && onDuty.has(id));
-    const able = others.filter((id) => clock.sound.has(id) && progress.get(id)?.active === true);
-    const to = able.toSorted((a, b) => (progress.get(b)?.match ?? 0) - (progress.get(a)?.match ?? 0) || a - b)[0];
-    log.warn("wrong-clock", { ahead_ms: Math.round(off), to: to ?? "nobody" });
-    if (to === undefined) return;
-    await member.driver.transfer(to, transferMs).catch((error: Error) => {
-      if (error.name !== "TransferFailed") throw error;
-      log.warn("wrong-clock", { to, failed: error.message });
-    });
-  }
-
-  #heardAt(member: NodeId): number | undefined {
-    const ago = this.#o.heardAgoMs(member);
-    return ago === null ? undefined : this.#o.now() - ago;
-  }
+/** Entries get the right time from this member too; but whoever reads its clock directly, as certificates do, would be told a wrong one. */
+async function transferToSoundClock({ clock, log, member }: LeaderDutiesOptions, off: number): Promise<void> {
+  const { membership, progress } = member.driver.status();
+  const onDuty = new Set(
+    [...member.store.world.all<NodeRow>("node")].flatMap(({ row }) => (row.duty === "on-duty" ? [row.member] : [])),
+  );
+  const others = membership.voters.filter((id) => id !== member.member && onDuty.has(id));
+  const able = others.filter((id) => clock.sound.has(id) && progress.get(id)?.active === true);
+  const to = able.toSorted((a, b) => (progress.get(b)?.match ?? 0) - (progress.get(a)?.match ?? 0) || a - b)[0];
+  log.warn("wrong-clock", { ahead_ms: Math.round(off), to: to ?? "nobody" });
+  if (to === undefined) return;
+  await member.driver.transfer(to, transferMs).catch((error: Error) => {
+    if (error.name !== "TransferFailed") throw error;
+    log.warn("wrong-clock", { to, failed: error.message });
+  });
 }

@@ -1,8 +1,9 @@
-/** Feeds what Raft shows into the node controller's rule, and does what it says. The rule is core's; the hands are here. */
+/** Feeds what Raft shows into the node controller's rule, and does what it says. The rule is core's; this is its executor. */
 import type { Command } from "@aether/core/kernel/command";
 import type { World } from "@aether/core/kernel/world";
 import {
   emptyMemory,
+  judgeSilence,
   lostAfterMs,
   reconcile,
   type Action,
@@ -27,8 +28,8 @@ export interface MembershipKeeperOptions {
 }
 
 export interface MembershipKeeper {
-  /** One look at the rows, and what comes of it. Resolves when that is done or refused; the next look tries again. */
-  look(): Promise<void>;
+  /** One pass. Resolves when its actions are done or refused; the next pass tries again. It reads no row while nothing changes. */
+  look(rowsChanged?: boolean): Promise<void>;
   /** Leadership was lost: what was counted does not count any more. */
   forget(): void;
 }
@@ -39,23 +40,41 @@ const transferMs = 5_000;
 export function makeMembershipKeeper(o: MembershipKeeperOptions): MembershipKeeper {
   let memory: Memory = emptyMemory;
   let unanswering = new Map<NodeId, number>();
+  /** Summary of the facts of the last pass, if that found nothing to do. */
+  let idleAt: string | null = null;
   return {
     forget: () => {
+      idleAt = null;
       memory = emptyMemory;
       unanswering = new Map();
     },
-    look: async () => {
+    look: async (rowsChanged = true) => {
+      if (rowsChanged) idleAt = null;
       const status = o.raft.status();
       const silenceMs = o.silenceOf([...status.progress.keys()]);
       if (silenceMs === null || status.role.state !== "leader") return;
       const idle = [...status.progress].filter(([id, { active }]) => id !== status.id && !active);
       unanswering = new Map(idle.map(([id]) => [id, unanswering.get(id) ?? o.now()]));
-      const next = reconcile(o.world, factsOf(o.node, status, countUnanswering(silenceMs, unanswering, o.now())), memory);
+      const facts = factsOf(o.node, status, countUnanswering(silenceMs, unanswering, o.now()));
+      const summary = summaryOf(facts);
+      if (summary === idleAt) return;
+      const next = reconcile(o.world, facts, memory);
+      idleAt = next.actions.length === 0 && facts.learners.length === 0 ? summary : null;
       memory = next.memory;
       await Promise.all(next.actions.map((action) => carryOut(o, action)));
     },
   };
 }
+
+/** All that decides whether the rule acts, unless a learner is catching up. */
+const summaryOf = ({ term, voters, learners, changing, progress, silenceMs }: MembershipFacts): string =>
+  JSON.stringify([
+    term,
+    voters,
+    learners,
+    changing,
+    [...progress].map(([id, { active }]) => [id, active, judgeSilence(silenceMs.get(id) ?? 0)]),
+  ]);
 
 /**
  * A member that is heard and answers nothing does not get what the leader sends: it is suspected, so that no quorum counts on it, and

@@ -1,5 +1,6 @@
 /** Everything that runs beside a member while it takes part: the way to the leader, the rounds, and the leader's duties. */
 import { registry } from "@aether/core/registry";
+import { systemClock } from "@aether/raft/driver/system-clock";
 import type { EventStore } from "@aether/store/types";
 import type { BackupDeps } from "../backup/operations.ts";
 import { makePeerRepositories } from "../backup/peer-repository.ts";
@@ -10,7 +11,8 @@ import type { PeerTransport } from "../transport/peer-transport.ts";
 import { clientTls } from "../identity/tls.ts";
 import { startFleet } from "../fleet/service.ts";
 import { handOver } from "../controllers/handover.ts";
-import { startLeaderDuties } from "../controllers/leader-duties.ts";
+import { startControllers } from "../controllers/list.ts";
+import type { Runner } from "../runner/runner.ts";
 import { startOwnAddress } from "../controllers/own-address.ts";
 import { sign } from "../identity/signing.ts";
 import { startPeerRounds } from "../controllers/peer-rounds.ts";
@@ -54,7 +56,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     clusterName: () => (clusterRow(store.world) === undefined ? null : cluster.name),
     onLost: (why) => d.log.error("refusals-lost", { why }),
   });
-  const stopDuties = dutiesOf(d, member, () => heard);
+  const controllers = controllersOf(d, member, () => heard);
   const backups = backupsOf(d, store, gateway);
   const { configuration, settings, dialAt, log } = d;
   const stopFleet = startFleet({ configuration, settings, store, gateway, dialAt, log });
@@ -67,7 +69,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     if (handed !== "nothingToDo") d.log.info("handed-over", "to" in handed ? { to: handed.to } : { failed: handed.failed });
     unfollow();
     unfollowAddresses();
-    stopDuties();
+    await controllers.stop();
     await stopFleet();
     await backups.stop();
     stopRecorder();
@@ -194,9 +196,10 @@ function followConfiguration({ configuration, settings }: Aetherd, store: EventS
   };
 }
 
-function dutiesOf(d: Aetherd, member: RunningMember<PeerTransport>, heard: () => readonly PeerStatus[]): () => void {
+function controllersOf(d: Aetherd, member: RunningMember<PeerTransport>, heard: () => readonly PeerStatus[]): Runner {
   const { cluster, node } = d.configuration;
-  return startLeaderDuties({
+  return startControllers({
+    registry,
     cluster,
     node: node.name,
     member,
@@ -207,7 +210,7 @@ function dutiesOf(d: Aetherd, member: RunningMember<PeerTransport>, heard: () =>
       sign: (statement) => sign(d.tls.key, statement),
     },
     log: d.log,
-    now: () => performance.now(),
+    timers: systemClock,
     heardAgoMs: (id) => member.transport.heardAgoMs(id),
     heard,
     own: () => d.releases.notes(),

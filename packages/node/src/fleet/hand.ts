@@ -8,7 +8,7 @@ import type { InstanceRow } from "@aether/core/instance/state";
 import type { Command } from "@aether/core/kernel/command";
 import type { InstanceSpec } from "@aether/cloud/provider";
 import type { Answer, EventStore } from "@aether/store/types";
-import { BackOff } from "../backup/schedule.ts";
+import { BackOff } from "../runner/back-off.ts";
 import type { Log } from "../process/log.ts";
 import type { Outcome, TroubleText } from "./calls.ts";
 

@@ -4,7 +4,7 @@
  */
 export { featureLevel } from "@aether/core/cluster/decide";
 export { registry } from "@aether/core/registry";
-export { makeLeaderDuties } from "@aether/node/controllers/leader-duties";
+export { startControllers } from "@aether/node/controllers/list";
 export { roundMs, runRound } from "@aether/node/controllers/peer-rounds";
 export { makeAddressBook } from "@aether/node/member/address-book";
 export { composeStatus, watermarksNow } from "@aether/node/daemon/own-status";

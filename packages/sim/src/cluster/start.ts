@@ -1,6 +1,6 @@
 /**
  * A process on a node's disk puts the product's parts together as aetherd does: log, event store, the rejoin check,
- * driver, the rounds of peer statuses, the leader's duties.
+ * driver, the rounds of peer statuses, the controllers.
  */
 import type { Boot, LogStorage, NodeId, OpenVerdict, SnapshotStore } from "@aether/raft/types";
 import type { EventStore, EventStoreOptions } from "@aether/store/types";
@@ -10,7 +10,7 @@ import { leaderLink } from "../net/leader-link.ts";
 import type { makeProcessClock } from "../world/process-clock.ts";
 import type { Process } from "../world/world.ts";
 import type { Cluster } from "./cluster.ts";
-import { startDuties } from "./duties.ts";
+import { startControllers } from "./controllers.ts";
 import { startRounds, checkRejoin } from "./peer-status.ts";
 import { clusterId } from "./names.ts";
 import type { SimNode } from "./node.ts";
@@ -92,7 +92,7 @@ export async function startOn(parts: StartParts): Promise<void> {
   node.running = running;
   world.tell(node.name, `runs as member ${member}, log ${view.first()}..${view.last().index}, applied ${store.applied}`);
   node.heard = [];
-  startDuties(parts, running);
+  startControllers(parts, running);
   startRounds(cluster, node, process, running, watermarks);
 }
 

@@ -64,6 +64,7 @@ export class MemberEventStore implements EventStore {
   private readonly reader: LogReader;
   private readonly watches: Watches;
   private readonly horizon: Horizon;
+  private readonly roleListeners = new Set<() => void>();
   private readonly listeners = new Set<(changed: ReadonlySet<string> | null, applied: Index) => void>();
   private port: ConsensusPort | null = null;
   private applying = false;
@@ -151,6 +152,11 @@ export class MemberEventStore implements EventStore {
     return () => this.listeners.delete(f);
   }
 
+  onRoleChanged(f: () => void): () => void {
+    this.roleListeners.add(f);
+    return () => this.roleListeners.delete(f);
+  }
+
   auditRange(from: Index, limit: number): Promise<AuditRange | Compacted> {
     return this.reading(this.reader.auditRange(from, limit));
   }
@@ -196,6 +202,7 @@ export class MemberEventStore implements EventStore {
     this.decider.abandon();
     this.watches.stop();
     this.listeners.clear();
+    this.roleListeners.clear();
     this.cancelOrphans?.();
     await this.horizon.idle();
     await this.flush();
@@ -265,6 +272,7 @@ export class MemberEventStore implements EventStore {
 
   private onRole(role: Role): void {
     this.decider.onRole(role);
+    for (const listener of this.roleListeners) listener();
     if (role.state === "leader" || this.decider.inFlight === 0) return;
     this.cancelOrphans ??= this.timing.after(orphanMs, () => {
       this.cancelOrphans = null;

@@ -1,18 +1,18 @@
-/** What only the leader does, every so often, with the product's own rules and hands. */
+/** Starts the daemon's list of controllers on a simulated node. */
+import type { LeaderDutiesOptions } from "@aether/node/controllers/leader-duties";
 import { makeLog } from "@aether/node/process/log";
 import { clusterId, clusterName } from "./names.ts";
 import type { Running } from "./node.ts";
 import type { StartParts } from "./start.ts";
 
-const lookMs = 200;
-
-export function startDuties({ cluster, node, process, clock }: StartParts, running: Running): void {
+export function startControllers(parts: StartParts, running: Running): void {
+  const { cluster, node, clock } = parts;
   const { world } = cluster;
   const { store, driver, endpoint } = running;
   const line = (text: string): void => {
     if (text.includes(" membership ")) world.tell(node.name, text.slice(text.indexOf(" membership ") + 1));
   };
-  const duties = node.build.makeLeaderDuties({
+  const options: LeaderDutiesOptions = {
     cluster: { id: clusterId, name: clusterName },
     node: node.name,
     member: { store, driver, member: running.member },
@@ -29,10 +29,28 @@ export function startDuties({ cluster, node, process, clock }: StartParts, runni
     own: () => ({ uptimeMs: node.uptimeMs }),
     settledMs: cluster.plan.upgrade?.settledMs ?? Infinity,
     clock: { now: () => clock.wall(), offMs: null, sound: new Set() },
+  };
+  if ("makeLeaderDuties" in node.build) return pollDuties(parts, node.build as PollingBuild, options);
+  node.build.startControllers({
+    ...options,
+    registry: node.build.registry,
+    timers: clock,
+    onError: (error) => cluster.failed(error),
   });
+}
+
+/** Releases before 0.3.0 have no runner: their daemon polls the leader's duties. */
+interface PollingBuild {
+  makeLeaderDuties(options: LeaderDutiesOptions): { observeRole(): void; look(): Promise<void> };
+}
+
+const pollMs = 200;
+
+function pollDuties({ cluster, process }: StartParts, build: PollingBuild, options: LeaderDutiesOptions): void {
+  const duties = build.makeLeaderDuties(options);
   let busy = false;
   const look = (): void => {
-    world.after(lookMs, process, "look", look);
+    cluster.world.after(pollMs, process, "look", look);
     duties.observeRole();
     if (busy) return;
     busy = true;

@@ -1,0 +1,18 @@
+/** The controllers of a member. The daemon and the simulator both start them here, and differ only in the ports that they pass. */
+import type { Registry } from "@aether/core/kernel/registry";
+import { fromPure, type NodeController } from "../runner/controller.ts";
+import { Runner, type RunnerParts } from "../runner/runner.ts";
+import { leaderControllers, type LeaderDutiesOptions } from "./leader-duties.ts";
+
+export interface ControllerPorts extends Omit<LeaderDutiesOptions, "now">, Pick<RunnerParts, "timers" | "onError"> {
+  readonly registry: Registry;
+}
+
+export function startControllers(ports: ControllerPorts): Runner {
+  const p = { ...ports, store: ports.member.store, now: () => ports.timers.now() };
+  const controllers: readonly NodeController[] = [
+    ...leaderControllers(p),
+    ...p.registry.nouns.flatMap(({ controller }) => (controller === undefined ? [] : [fromPure(controller)])),
+  ];
+  return new Runner(controllers, p);
+}

@@ -1,0 +1,34 @@
+import type { Clock } from "@aether/raft/types";
+
+/** Node runs a timer with a longer delay at once. */
+const delayMsMax = 2 ** 31 - 1;
+
+/** One timer that keeps the earliest of the times that it is set to. */
+export class Alarm {
+  readonly #clock: Clock;
+  readonly #ring: () => void;
+  #at = Infinity;
+  #cancel: (() => void) | null = null;
+
+  constructor(clock: Clock, ring: () => void) {
+    this.#clock = clock;
+    this.#ring = ring;
+  }
+
+  /** `Infinity` changes nothing. */
+  within(ms: number): void {
+    const at = this.#clock.now() + ms;
+    if (at >= this.#at) return;
+    this.clear();
+    this.#at = at;
+    this.#cancel = this.#clock.after(Math.min(delayMsMax, Math.max(1, Math.ceil(ms))), () => {
+      this.clear();
+      this.#ring();
+    });
+  }
+
+  clear(): void {
+    this.#cancel?.();
+    [this.#at, this.#cancel] = [Infinity, null];
+  }
+}

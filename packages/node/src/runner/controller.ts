@@ -1,0 +1,45 @@
+/** The form of a controller that has observations, memory or effects (docs/internals/controllers.md). */
+import type { Command } from "@aether/core/kernel/command";
+import type { Controller, Wakeup } from "@aether/core/kernel/controller";
+import type { World } from "@aether/core/kernel/world";
+import type { Role } from "@aether/raft/types";
+import type { Answer } from "@aether/store/types";
+
+export interface NodeController {
+  readonly name: string;
+  /** Names of nouns; or "log": every applied entry wakes it, and its wake-ups name no things. */
+  readonly watches: readonly string[] | "log";
+  /** Default "leader": started for each leadership. "member": started once on every member, and swept at each change of role. */
+  readonly runsOn?: "leader" | "member";
+  /** Least time from the start of one pass to the next. Default: none. */
+  readonly gapMs?: number;
+  /** Told of this member's role at the runner's start and at each change, also while the controller is not started. */
+  onRole?(role: Role): void;
+  /** Keep the controller's memory in what this returns: it is dropped with the leadership. Must not throw. */
+  start(context: ControllerContext): Reconciler;
+}
+
+export interface Reconciler {
+  /** One pass; never two at once. The commands are treated as those of core's `Controller`. `now` is cluster time. */
+  reconcile(wakeup: Wakeup, now: number): readonly Command[] | Promise<readonly Command[]>;
+  /** Aborts effects and unsubscribes. A pass may still be running. The runner's `stop` waits for the result. */
+  stop?(): void | Promise<void>;
+}
+
+/** Valid for one start. Afterwards `submit` refuses, and waking does nothing. */
+export interface ControllerContext {
+  readonly world: World;
+  readonly isActive: () => boolean;
+  /** Asks for a pass, because of an observation. */
+  readonly wake: () => void;
+  /** Asks for one pass within `ms`. Only the earliest request is kept, so ask in every pass. */
+  readonly wakeIn: (ms: number) => void;
+  /** For a controller that needs the answer, and deals with a refusal itself. Only a leader's store accepts it. */
+  readonly submit: (command: Command) => Promise<Answer>;
+}
+
+export const fromPure = (controller: Controller): NodeController => ({
+  name: controller.name,
+  watches: controller.watches,
+  start: ({ world }) => ({ reconcile: (wakeup, now) => controller.reconcile(world, wakeup, now) }),
+});

@@ -1,0 +1,133 @@
+/** Runs a member's controllers: starts and stops them with its leadership, and wakes each for what it watches (docs/internals/controllers.md). */
+import type { EventStore } from "@aether/store/types";
+import { Alarm } from "./alarm.ts";
+import type { NodeController } from "./controller.ts";
+import { Worker, type WorkerParts } from "./worker.ts";
+
+export interface RunnerParts extends WorkerParts {
+  readonly store: Pick<EventStore, "world" | "submit" | "role" | "moment" | "onApplied" | "onRoleChanged">;
+}
+
+export const sweepEveryMs = 600_000;
+/** Cluster time can be corrected while a timer runs, so a due time that is far away is compared with it this often. */
+const dueCheckMsMax = 1_000;
+
+export class Runner {
+  readonly #p: RunnerParts;
+  readonly #controllers: readonly NodeController[];
+  readonly #unsubscribe: readonly (() => void)[];
+  readonly #dueAlarm: Alarm;
+  readonly #sweepAlarm: Alarm;
+  readonly #stopping = new Set<Promise<void>>();
+  #workers: readonly Worker[] = [];
+  #byNoun = new Map<string, readonly Worker[]>();
+  /** The term for which the leader's controllers are started. */
+  #term: number | null = null;
+  /** Due times up to this cluster time have woken their controllers. */
+  #dueUpTo = 0;
+
+  /** Starts at once. */
+  constructor(controllers: readonly NodeController[], p: RunnerParts) {
+    this.#p = p;
+    this.#controllers = controllers;
+    this.#dueAlarm = new Alarm(p.timers, () => this.#wakeDue());
+    this.#sweepAlarm = new Alarm(p.timers, () => this.#sweep());
+    this.#unsubscribe = [p.store.onApplied((changed) => this.#onApplied(changed)), p.store.onRoleChanged(() => this.#onRole())];
+    this.#start("member");
+    this.#onRole();
+    this.#sweepAlarm.within(sweepEveryMs);
+  }
+
+  /** Nothing begins after the call. Resolves when the controllers' effects have ended. */
+  async stop(): Promise<void> {
+    for (const unsubscribe of this.#unsubscribe) unsubscribe();
+    this.#sweepAlarm.clear();
+    this.#endLeadership();
+    this.#stop("member");
+    await Promise.all(this.#stopping);
+  }
+
+  #onRole(): void {
+    const { role } = this.#p.store;
+    if (role.state !== "leader" || role.term !== this.#term) this.#endLeadership();
+    for (const controller of this.#controllers) controller.onRole?.(role);
+    for (const worker of this.#workers) worker.sweep();
+    this.#beginLeadership();
+  }
+
+  /** Waits for an applied entry of the leader's own term: until then the rows may lack what earlier leaders committed. */
+  #beginLeadership(): void {
+    const { store, clock } = this.#p;
+    if (this.#term !== null || store.role.state !== "leader" || store.moment().term !== store.role.term) return;
+    this.#term = store.role.term;
+    this.#dueUpTo = clock.now();
+    this.#start("leader");
+    this.#wakeDue();
+  }
+
+  #endLeadership(): void {
+    if (this.#term === null) return;
+    this.#term = null;
+    this.#dueAlarm.clear();
+    this.#stop("leader");
+  }
+
+  /** On the path of every commit: one look-up for each changed thing. */
+  #onApplied(changed: ReadonlySet<string> | null): void {
+    this.#beginLeadership();
+    if (changed === null) return this.#sweep();
+    let watched = false;
+    for (const thing of changed) {
+      const workers = this.#byNoun.get(thing.slice(0, thing.indexOf("/")));
+      if (workers === undefined) continue;
+      watched = true;
+      for (const worker of workers) worker.changed(thing);
+    }
+    for (const worker of this.#workers) if (worker.controller.watches === "log") worker.wake();
+    if (watched) this.#wakeDue();
+  }
+
+  #sweep(): void {
+    for (const worker of this.#workers) worker.sweep();
+    this.#sweepAlarm.within(sweepEveryMs);
+    this.#wakeDue();
+  }
+
+  /** A due time wakes once, so a row that stays overdue does not make its controller spin. */
+  #wakeDue(): void {
+    if (this.#term === null) return;
+    const { world } = this.#p.store;
+    const now = this.#p.clock.now();
+    if ((world.nextDue(this.#dueUpTo) ?? Infinity) <= now) {
+      for (const { noun, at } of world.due(now)) {
+        if (at > this.#dueUpTo) for (const worker of this.#byNoun.get(noun) ?? []) worker.wake();
+      }
+    }
+    this.#dueUpTo = now;
+    const next = world.nextDue(now) ?? Infinity;
+    if (next < Infinity) this.#dueAlarm.within(Math.min(dueCheckMsMax, next - now));
+  }
+
+  #start(scope: Scope): void {
+    const started = this.#controllers.filter((each) => scopeOf(each) === scope).map((each) => new Worker(each, this.#p));
+    this.#setWorkers([...this.#workers, ...started]);
+  }
+
+  #stop(scope: Scope): void {
+    for (const worker of this.#workers) {
+      if (scopeOf(worker.controller) !== scope) continue;
+      const stopping = worker.stop().finally(() => this.#stopping.delete(stopping));
+      this.#stopping.add(stopping);
+    }
+    this.#setWorkers(this.#workers.filter(({ controller }) => scopeOf(controller) !== scope));
+  }
+
+  #setWorkers(workers: readonly Worker[]): void {
+    this.#workers = workers;
+    const watched = workers.flatMap(({ nouns }) => nouns);
+    this.#byNoun = new Map(watched.map((noun) => [noun, workers.filter(({ nouns }) => nouns.includes(noun))]));
+  }
+}
+
+type Scope = "leader" | "member";
+const scopeOf = ({ runsOn = "leader" }: NodeController): Scope => runsOn;
