@@ -61,7 +61,7 @@ describe("backups of a cluster", () => {
     for (const node of h.nodes) expect((await list(node)).backups).toEqual([]);
     const follower = h.nodes.find((node) => node.name !== "n1") as TestNode;
     const first = await trigger(follower);
-    expect(first).toMatchObject({ new: true, peer: "" });
+    expect(first).toMatchObject({ new: true, note: "" });
     expect(first.holders.length).toBeGreaterThanOrEqual(2);
     expect(await trigger(follower)).toMatchObject({ new: false, commit: first.commit, changed: 0, bytes: 0 });
     await set("app/a", { limit: 2 });
