@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 it.each([
   ["momentText parseMoment", () => import("@aether/cli/backup/moment")],
   ["caFile issueMember issuePeople openAuthority pairOf", () => import("@aether/cli/bootstrap/pki")],
-  ["findSecret", () => import("@aether/cli/bootstrap/cluster-plan")],
+  ["findSecret", () => import("@aether/cli/provision/cluster-plan")],
   ["memberNameAt", () => import("@aether/cli/recover/old-members")],
   ["settingsTable", () => import("@aether/cli/settings/table")],
   ["readAll readAudit readHistory", () => import("@aether/node/gateway/operations")],

@@ -37,7 +37,7 @@ const otherCommands: readonly CommandSpec[] = [
     args: [{ name: "shell", about: "bash, zsh or fish", completion: ["bash", "zsh", "fish"] }],
     flags: [],
     outputs: ["table"],
-    load: () => import("./completion/script.ts"),
+    load: () => import("./completion-script.ts"),
   },
   {
     path: ["__complete"],

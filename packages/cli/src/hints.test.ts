@@ -104,7 +104,7 @@ describe("what people are told to type", () => {
       "cloud/src/smoke/smoke.ts",
       "core/src/config/reference.ts",
       "cli/src/reference.ts",
-      "cli/src/cloud/bundle.ts",
+      "cli/src/bundle/bundle.ts",
     ];
     const wrong = texts.filter(
       ({ file, text }) => !ofCheckout.includes(file) && /\bnpx |\bnpm (?:run|ci|test)\b|fixtures\//.test(text),

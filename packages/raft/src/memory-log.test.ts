@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { decodeConfigChange } from "./config-change.ts";
+import { decodeConfigChange } from "./core/config-change.ts";
 import { firstMembersLog, makeMemoryLog } from "./memory-log.ts";
 import { type AppendBatch, type Entry, Kind } from "./types.ts";
 

@@ -1,4 +1,4 @@
-import { encodeConfigChange } from "./config-change.ts";
+import { encodeConfigChange } from "./core/config-change.ts";
 import { emptyMembership } from "./core/confchange.ts";
 import { Broken } from "./errors.ts";
 import {

@@ -1,9 +1,9 @@
 /** What is asked of the membership: transfers, drains, growth, leaving, and changes of many kinds, wrong ones among them. */
-import { applyConfigChange } from "@aether/raft/config-change";
+import { applyConfigChange } from "@aether/raft/core/config-change";
 import type { Change, Membership } from "@aether/raft/types";
 import { isQuorum } from "./checks/history.ts";
 import type { Cluster } from "./cluster/cluster.ts";
-import { clusterName } from "./cluster/names.ts";
+import { clusterName } from "./world/names.ts";
 import { insist, joinCluster } from "./cluster/newcomers.ts";
 import type { Running, SimNode } from "./cluster/node.ts";
 import { isSettled } from "./cluster/soundness.ts";

@@ -2,7 +2,7 @@
  * Shares the event loop between long reads and everything else. All readers together get one time slice in each turn of the loop, in
  * the order of their asking. More readers make each other slower; they do not delay heartbeats and writes any further.
  */
-import { eventLoop } from "./events/timing.ts";
+import { eventLoop } from "./timing.ts";
 import type { StoreTiming } from "./types.ts";
 
 const sliceMs = 2;

@@ -1,6 +1,6 @@
 /** What one run of `aether cluster apply` works with, and the members that it asks. */
-import type { ClusterPlan, KnownSecrets } from "../bootstrap/cluster-plan.ts";
-import { viewCluster } from "../cluster/members.ts";
+import type { ClusterPlan, KnownSecrets } from "../provision/cluster-plan.ts";
+import { viewCluster } from "../members/members.ts";
 import type { Api, MemberAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { Failure } from "../shell/failure.ts";

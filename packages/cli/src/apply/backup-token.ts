@@ -1,8 +1,8 @@
 /** The token of the backups' remote goes to each member by itself: it is in no log. */
 import { isRedacted, value as reveal, type Redacted } from "effect/Redacted";
 import type { Difference } from "@aether/core/config/changes";
-import { missingSecrets, remoteOf } from "../bootstrap/cluster-plan.ts";
-import { clusterFolder } from "../context/home.ts";
+import { missingSecrets, remoteOf } from "../provision/cluster-plan.ts";
+import { clusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { withMembers, type Applying } from "./applying.ts";
 

@@ -3,8 +3,8 @@
  * answers.
  */
 import { compareConfigurations, type Difference } from "@aether/core/config/changes";
-import type { ClusterPlan } from "../bootstrap/cluster-plan.ts";
-import type { Journal } from "../bootstrap/journal.ts";
+import type { ClusterPlan } from "../provision/cluster-plan.ts";
+import type { Journal } from "../home/journal.ts";
 import type { ClusterAnswer } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";
 import { contextOfCluster, readContexts } from "../context/contexts.ts";

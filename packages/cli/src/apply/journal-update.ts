@@ -1,10 +1,10 @@
 /** This computer's record of a cluster whose configuration has changed: nodes that are made from here later begin with it. */
 import { isRedacted, value as reveal } from "effect/Redacted";
 import { writeDurably } from "@aether/cloud/local/durable-file";
-import { clusterFolder } from "../context/home.ts";
-import { withClusterLock } from "../cluster/local-cluster.ts";
-import type { ClusterPlan, KnownSecrets } from "../bootstrap/cluster-plan.ts";
-import { readJournal, writeJournal, type Journal } from "../bootstrap/journal.ts";
+import { clusterFolder } from "../home/home.ts";
+import { withClusterLock } from "../provider/local-cluster.ts";
+import type { ClusterPlan, KnownSecrets } from "../provision/cluster-plan.ts";
+import { readJournal, writeJournal, type Journal } from "../home/journal.ts";
 
 /** On the computer that made the cluster, no other command moves or stops its members meanwhile. */
 export async function withJournalLock<A>(home: string, cluster: string, work: () => Promise<A>): Promise<A> {

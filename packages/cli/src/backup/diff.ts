@@ -2,7 +2,7 @@ import type { BackupPlan } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
-import { commitName } from "./commit-text.ts";
+import { commitName } from "../repository/commit-text.ts";
 import { renderPlan } from "./plan-text.ts";
 import { thingsMax, thingsShown } from "./source.ts";
 

@@ -16,17 +16,17 @@ import { type FolderLock, lockFolder } from "@aether/store/log/level";
 import { isFolderOpen } from "@aether/store/log/open";
 import { bootstrapCluster } from "../bootstrap/bootstrap.ts";
 import { nounsOfThePlace } from "../bootstrap/new-world.ts";
-import { Steps } from "../bootstrap/steps.ts";
+import { Steps } from "../provision/steps.ts";
 import { deleteInstances } from "../cluster/destroy.ts";
 import type { Api, BackupAnswer, BackupTaken } from "../context/api.ts";
 import { connectContext, type Connection } from "../context/connection.ts";
 import { chooseContext, readContexts } from "../context/contexts.ts";
-import { clusterFolder, type ClusterFolder } from "../context/home.ts";
+import { clusterFolder, type ClusterFolder } from "../home/home.ts";
 import { counted } from "../shell/counted.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
-import { openPlace, reading, type OpenedPlace } from "./open-place.ts";
-import { accessTo, type BackupPlace } from "./place.ts";
+import { openPlace, reading, type OpenedPlace } from "../repository/open-place.ts";
+import { accessTo, type BackupPlace } from "../repository/place.ts";
 
 /** A commit of the cluster that the command line means, or of another repository. */
 export type DrillSource = { readonly cluster: string } | { readonly place: BackupPlace };

@@ -7,9 +7,9 @@ import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
 import { humanDuration } from "../shell/table.ts";
-import { commitPattern, shortCommit } from "./commit-text.ts";
+import { commitPattern, shortCommit } from "../repository/commit-text.ts";
 import { DrillCluster, sweepDrills, type DrillSource, type Drilled } from "./drill-cluster.ts";
-import { parsePlace } from "./place.ts";
+import { parsePlace } from "../repository/place.ts";
 
 const waitMs = 60_000;
 const whyCharsMax = 1_000;

@@ -4,7 +4,7 @@ import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { humanDuration, renderTable, type Column } from "../shell/table.ts";
-import { shortCommit } from "./commit-text.ts";
+import { shortCommit } from "../repository/commit-text.ts";
 import { momentText } from "../shell/moment.ts";
 
 const rowsByDefault = 20;

@@ -5,7 +5,7 @@ import { exit } from "../shell/failure.ts";
 import { follow } from "../shell/progress.ts";
 import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
-import { shortCommit } from "./commit-text.ts";
+import { shortCommit } from "../repository/commit-text.ts";
 
 const waitMs = 600_000;
 

@@ -8,7 +8,7 @@ import { exit, Failure } from "../shell/failure.ts";
 import { follow } from "../shell/progress.ts";
 import type { Shell } from "../shell/shell.ts";
 import { humanDuration } from "../shell/table.ts";
-import { shortCommit } from "./commit-text.ts";
+import { shortCommit } from "../repository/commit-text.ts";
 import { momentText } from "../shell/moment.ts";
 import { isEmpty, renderPlan } from "./plan-text.ts";
 import { sourceOf, thingsMax, thingsShown, type Source } from "./source.ts";

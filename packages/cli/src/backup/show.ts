@@ -5,7 +5,7 @@ import { exit } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import type { Paint } from "../shell/shell.ts";
 import { humanDuration } from "../shell/table.ts";
-import { commitName } from "./commit-text.ts";
+import { commitName } from "../repository/commit-text.ts";
 import { momentText } from "../shell/moment.ts";
 
 const changesShown = 30;

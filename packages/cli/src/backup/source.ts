@@ -1,7 +1,7 @@
 /** Which moment a command line means. */
 import type { Invocation } from "../shell/command.ts";
 import { usage } from "../shell/failure.ts";
-import { commitName } from "./commit-text.ts";
+import { commitName } from "../repository/commit-text.ts";
 import { parseMoment } from "../shell/moment.ts";
 
 /** Things of a plan that the API is asked for, for people and for programs. */

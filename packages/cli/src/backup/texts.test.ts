@@ -4,7 +4,7 @@ import { exit, Failure } from "../shell/failure.ts";
 import { parseCommandLine } from "../shell/parse.ts";
 import { painter } from "../shell/shell.ts";
 import { renderTable } from "../shell/table.ts";
-import { commitName } from "./commit-text.ts";
+import { commitName } from "../repository/commit-text.ts";
 import { columnsAt } from "./list.ts";
 import { renderCommit } from "./show.ts";
 import { sourceOf } from "./source.ts";

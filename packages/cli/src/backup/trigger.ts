@@ -6,7 +6,7 @@ import { exit } from "../shell/failure.ts";
 import { follow } from "../shell/progress.ts";
 import { printResult } from "../shell/result.ts";
 import { humanDuration } from "../shell/table.ts";
-import { shortCommit } from "./commit-text.ts";
+import { shortCommit } from "../repository/commit-text.ts";
 
 const waitMs = 300_000;
 

@@ -4,7 +4,7 @@ import { counted } from "../shell/counted.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
-import { commitName, shortCommit } from "./commit-text.ts";
+import { commitName, shortCommit } from "../repository/commit-text.ts";
 
 const waitMs = 600_000;
 

@@ -4,7 +4,7 @@ import { afterAll, describe, expect, it } from "vitest";
 import { isAlive } from "@aether/cloud/local/process-table";
 import { exit } from "../shell/failure.ts";
 import { Operator } from "../testing/operator.ts";
-import { stepNames } from "./journal.ts";
+import { stepNames } from "../home/journal.ts";
 
 const local = readFileSync(join(import.meta.dirname, "../../../../fixtures/clusters/local.toml"), "utf8");
 const named = (name: string): string => local.replace(/^name = .*$/m, `name = "${name}"`);

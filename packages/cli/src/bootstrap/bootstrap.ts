@@ -1,24 +1,24 @@
 /** `aether cluster bootstrap`: twelve steps, and two more from a backup, each of which finds out what is already there before it acts. */
 import type { CloudProvider } from "@aether/cloud/provider";
 import { counted } from "../shell/counted.ts";
-import { parsePlace, type BackupPlace } from "../backup/place.ts";
+import { parsePlace, type BackupPlace } from "../repository/place.ts";
 import type { Run } from "../shell/command.ts";
 import type { Shell } from "../shell/shell.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import { machineFault } from "../shell/machine-fault.ts";
-import { clusterFolder, type ClusterFolder } from "../context/home.ts";
-import { refuseHalfRecovered } from "../recover/recover-journal.ts";
-import { clusterFileHere } from "../cluster/init.ts";
-import { withClusterLock } from "../cluster/local-cluster.ts";
-import { providerFor } from "../cluster/provider-call.ts";
-import { isLocalPlan, readClusterFile, resolveSecret, type ClusterPlan } from "./cluster-plan.ts";
-import { discoverPeers, formConsensus, awaitLeader, initialiseStore } from "./form.ts";
+import { clusterFolder, type ClusterFolder } from "../home/home.ts";
+import { refuseHalfRecovered } from "../home/recover-journal.ts";
+import { clusterFileHere } from "./init.ts";
+import { withClusterLock } from "../provider/local-cluster.ts";
+import { providerFor } from "../provider/provider-call.ts";
+import { isLocalPlan, readClusterFile, resolveSecret, type ClusterPlan } from "../provision/cluster-plan.ts";
+import { discoverPeers, formConsensus, awaitLeader, initialiseStore } from "../provision/form.ts";
 import { restoreBackup, verifyBackup } from "./from-backup.ts";
-import { createIdentity, refuseImported } from "./identity.ts";
-import { readJournal, type Journal } from "./journal.ts";
-import { provisionerFor } from "./provisioner.ts";
-import { lookForCluster, preflight } from "./provision.ts";
-import { Steps, type Bootstrap, type Did } from "./steps.ts";
+import { createIdentity, refuseImported } from "../provision/identity.ts";
+import { readJournal, type Journal } from "../home/journal.ts";
+import { provisionerFor } from "./provisioner-for.ts";
+import { lookForCluster, preflight } from "../provision/provision.ts";
+import { Steps, type Bootstrap, type Did } from "../provision/steps.ts";
 import { verifyReadiness, type ReadyCluster } from "./verify.ts";
 
 const localWaitMs = 60_000;

@@ -1,12 +1,11 @@
 /** `aether cluster bootstrap --dry-run`: what a run would make, to the letter, and what of it bills. Nothing is made or written. */
-import { fileDefault } from "../cluster/init.ts";
 import type { Invocation } from "../shell/command.ts";
-import { clusterFolder } from "../context/home.ts";
+import { clusterFolder, fileDefault } from "../home/home.ts";
 import { counted } from "../shell/counted.ts";
 import { exit } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
-import { readClusterFile, type ClusterPlan } from "./cluster-plan.ts";
-import { readJournal, type Journal } from "./journal.ts";
+import { readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
+import { readJournal, type Journal } from "../home/journal.ts";
 
 export async function dryRun(call: Invocation, shell: Shell): Promise<number> {
   const { result: plan } = await readClusterFile(call.text("config") ?? fileDefault, shell);

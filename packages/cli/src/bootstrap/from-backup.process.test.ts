@@ -8,7 +8,7 @@ import { connectContext } from "../context/connection.ts";
 import { readContexts } from "../context/contexts.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { Operator } from "../testing/operator.ts";
-import { stepNamesFromBackup } from "./journal.ts";
+import { stepNamesFromBackup } from "../home/journal.ts";
 
 const toml = (size: number): string =>
   `[cluster]\nname = "{name}"\nsize = ${size}\n\n[cloud]\nprovider = "local"\n\n[backup]\nenabled = false\n`;

@@ -7,17 +7,17 @@ import type { WantedThing } from "@aether/core/backup/thing-files";
 import { reject } from "@aether/core/kernel/command";
 import { registry } from "@aether/core/registry";
 import { RestoreRunner, type Submit } from "@aether/node/backup/restore-runner";
-import { shortCommit } from "../backup/commit-text.ts";
-import { openPlace, reading, type OpenedPlace } from "../backup/open-place.ts";
-import { accessTo, type BackupPlace } from "../backup/place.ts";
+import { shortCommit } from "../repository/commit-text.ts";
+import { openPlace, reading, type OpenedPlace } from "../repository/open-place.ts";
+import { accessTo, type BackupPlace } from "../repository/place.ts";
 import type { Api, RestorationAnswer, Written } from "../context/api.ts";
 import { counted } from "../shell/counted.ts";
 import { exit, Failure, refused } from "../shell/failure.ts";
-import { remoteOf } from "./cluster-plan.ts";
-import type { FromBackup } from "./journal.ts";
-import type { Peers } from "./form.ts";
+import { remoteOf } from "../provision/cluster-plan.ts";
+import type { FromBackup } from "../home/journal.ts";
+import type { Peers } from "../provision/form.ts";
 import { nounsOfThePlace, readWorld } from "./new-world.ts";
-import type { Bootstrap, Did } from "./steps.ts";
+import type { Bootstrap, Did } from "../provision/steps.ts";
 
 const faultsShown = 10;
 

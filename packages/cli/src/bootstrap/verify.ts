@@ -1,13 +1,13 @@
 /** Step 12: ready means that it was seen to work, on every member. */
 import { dutyWord } from "@aether/core/node/transitions";
 import type { MemberAnswer, NodesAnswer } from "../context/api.ts";
-import { compareDigests } from "../cluster/members.ts";
+import { compareDigests } from "../members/members.ts";
 import { counted } from "../shell/counted.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { waitFor, type Probed } from "../shell/wait.ts";
-import { submit, type Peers } from "./form.ts";
-import type { Identity } from "./identity.ts";
-import type { Bootstrap, Did } from "./steps.ts";
+import { submit, type Peers } from "../provision/form.ts";
+import type { Identity } from "../provision/identity.ts";
+import type { Bootstrap, Did } from "../provision/steps.ts";
 
 export interface ReadyCluster {
   readonly name: string;

@@ -1,5 +1,5 @@
 /** `aether cloud check --config FILE`: could this cluster be made there, by this person, now. */
-import { readClusterFile, type ClusterPlan } from "../bootstrap/cluster-plan.ts";
+import { readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Run } from "../shell/command.ts";
 import { exit, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
@@ -18,7 +18,7 @@ export const run: Run = async (call, shell) => {
 };
 
 async function checksOf(plan: ClusterPlan, shell: Shell): Promise<readonly Checked[]> {
-  if (plan.hosts !== undefined) return (await import("../hosts/check.ts")).checkInventory(plan, plan.hosts, shell);
+  if (plan.hosts !== undefined) return (await import("./check-hosts.ts")).checkInventory(plan, plan.hosts, shell);
   if (plan.cloud !== null) return checkCloud(plan, plan.cloud, shell, plan.size);
   throw usage(`${plan.name} is to run on this computer, and needs no cloud`, "[cloud] provider says where");
 }

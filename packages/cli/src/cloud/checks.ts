@@ -5,13 +5,13 @@ import { imageOf, zonesOf } from "@aether/cloud/machine";
 import { passed, refused, verdictOf, warned } from "@aether/cloud/preflight";
 import type { PreflightCheck, Verdict } from "@aether/cloud/provider";
 import type { CloudName, CloudSettings } from "@aether/core/config/cloud-settings";
-import { missingSecrets, type ClusterPlan } from "../bootstrap/cluster-plan.ts";
-import { provider } from "../cluster/provider-call.ts";
-import { clusterFolder } from "../context/home.ts";
+import { missingSecrets, type ClusterPlan } from "../provision/cluster-plan.ts";
+import { provider } from "../provider/provider-call.ts";
+import { clusterFolder } from "../home/home.ts";
 import { Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 import { plannedMachines } from "./cloud-plan.ts";
-import { cloudProvider, cloudSeams } from "./cloud-provider.ts";
+import { cloudProvider, cloudSeams } from "../provider/cloud-provider.ts";
 
 export interface Checked {
   /** With provider hosts: the one that it is about. */

@@ -3,12 +3,12 @@ import { clusterLabels, labelKeys } from "@aether/cloud/labels";
 import type { CloudProvider, Instance, Labels, ManagedCertificate } from "@aether/cloud/provider";
 import { sweepInstances } from "@aether/cloud/sweep";
 import type { CloudSettings } from "@aether/core/config/cloud-settings";
-import { provider } from "../cluster/provider-call.ts";
+import { provider } from "../provider/provider-call.ts";
 import { counted } from "../shell/counted.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
-import { cloudProvider, cloudSeams, consistencyMs } from "./cloud-provider.ts";
-import { sideBySide } from "./side-by-side.ts";
+import { cloudProvider, cloudSeams, consistencyMs } from "../provider/cloud-provider.ts";
+import { sideBySide } from "../provider/side-by-side.ts";
 
 export interface Doomed {
   readonly name: string;

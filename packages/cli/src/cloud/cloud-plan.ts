@@ -6,13 +6,13 @@ import { machineOf, zonesOf } from "@aether/cloud/machine";
 import type { CloudProvider, InstanceSpec, Labels, MachineSpec } from "@aether/cloud/provider";
 import type { CloudSettings } from "@aether/core/config/cloud-settings";
 import { makeJoins } from "@aether/node/enrolment/joins";
-import type { ClusterPlan } from "../bootstrap/cluster-plan.ts";
-import type { Journal } from "../bootstrap/journal.ts";
-import { provider } from "../cluster/provider-call.ts";
+import type { ClusterPlan } from "../provision/cluster-plan.ts";
+import type { Journal } from "../home/journal.ts";
+import { provider } from "../provider/provider-call.ts";
 import { counted } from "../shell/counted.ts";
 import { Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
-import { cloudProvider } from "./cloud-provider.ts";
+import { cloudProvider } from "../provider/cloud-provider.ts";
 import { costText, estimatesOf, type Estimate } from "./prices.ts";
 import { placesFor } from "./places.ts";
 

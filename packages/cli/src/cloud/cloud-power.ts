@@ -1,13 +1,13 @@
 /** `aether cluster start` in a cloud: machines that are off are switched on. One that is gone is the leader's to replace. */
 import { minutes } from "effect/Duration";
-import { dialOf, type Journal } from "../bootstrap/journal.ts";
-import { awaitDaemons } from "../bootstrap/provision.ts";
-import { ownLabels, provider, providerFor } from "../cluster/provider-call.ts";
+import { dialOf, type Journal } from "../home/journal.ts";
+import { awaitDaemons } from "../provision/provision.ts";
+import { ownLabels, provider, providerFor } from "../provider/provider-call.ts";
 import { connectContext } from "../context/connection.ts";
 import { chooseContext, readContexts } from "../context/contexts.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { refreshAddresses, type Managed } from "./refresh.ts";
-import { sideBySide } from "./side-by-side.ts";
+import { sideBySide } from "../provider/side-by-side.ts";
 
 const runWithin = minutes(10);
 

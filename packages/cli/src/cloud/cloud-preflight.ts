@@ -1,14 +1,14 @@
 /** Step 3 of a bootstrap in a cloud: what `aether cloud check` calls NO is refused before the first machine is made. */
 import type { CloudProvider } from "@aether/cloud/provider";
 import type { CloudSettings } from "@aether/core/config/cloud-settings";
-import type { ClusterPlan } from "../bootstrap/cluster-plan.ts";
-import type { Journal } from "../bootstrap/journal.ts";
-import type { Did } from "../bootstrap/steps.ts";
+import type { ClusterPlan } from "../provision/cluster-plan.ts";
+import type { Journal } from "../home/journal.ts";
+import type { Did } from "../provision/steps.ts";
 import { counted } from "../shell/counted.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 import { checkCloud, type Checked } from "./checks.ts";
-import { cloudProvider } from "./cloud-provider.ts";
+import { cloudProvider } from "../provider/cloud-provider.ts";
 
 export interface CloudPreflight {
   readonly plan: ClusterPlan;

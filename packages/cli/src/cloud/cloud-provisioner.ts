@@ -6,18 +6,18 @@ import { machineOf } from "@aether/cloud/machine";
 import type { InstanceId } from "@aether/cloud/provider";
 import type { CloudSettings } from "@aether/core/config/cloud-settings";
 import { makeJoins, type Joins } from "@aether/node/enrolment/joins";
-import type { Identity } from "../bootstrap/identity.ts";
-import type { Provisioner } from "../bootstrap/provisioner.ts";
-import { submit } from "../bootstrap/form.ts";
-import type { Bootstrap, Did } from "../bootstrap/steps.ts";
-import { attempt, failureOf, provider } from "../cluster/provider-call.ts";
+import type { Identity } from "../provision/identity.ts";
+import type { Provisioner } from "../provision/provisioner.ts";
+import { submit } from "../provision/form.ts";
+import type { Bootstrap, Did } from "../provision/steps.ts";
+import { attempt, failureOf, provider } from "../provider/provider-call.ts";
 import type { Api } from "../context/api.ts";
 import { counted } from "../shell/counted.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { startMachines } from "./cloud-start.ts";
 import { placeAfter, placesFor } from "./places.ts";
 import { nodeAt, writeMachine } from "./journal-machine.ts";
-import { sideBySide } from "./side-by-side.ts";
+import { sideBySide } from "../provider/side-by-side.ts";
 
 export function makeCloudProvisioner(settings: CloudSettings): Provisioner {
   /** What this run has made, for --rollback. */

@@ -1,7 +1,7 @@
 /** Scaling in a cloud: the leader makes and removes the machines; this follows what the log says of them. */
-import type { Scaling } from "../cluster/scale.ts";
+import type { Scaling } from "../provision/scaling.ts";
 import type { Api, InstanceAnswer, InstancesAnswer } from "../context/api.ts";
-import { findNode } from "../node/row.ts";
+import { findNode } from "../members/row.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { waitFor } from "../shell/wait.ts";
 

@@ -58,7 +58,7 @@ export const cloudCommands: readonly CommandSpec[] = [
     args: [{ name: "file", about: "the file to write; replaced if it exists", completion: "file" }],
     flags: [],
     outputs: ["table", "json"],
-    load: () => import("./bundle.ts"),
+    load: () => import("../bundle/bundle.ts"),
   },
   {
     path: ["node", "retry"],

@@ -1,6 +1,6 @@
 /** What a bootstrap's journal says of one node's machine. Nodes are numbered from 0, in the journal's order. */
-import type { JournalMachine, JournalNode } from "../bootstrap/journal.ts";
-import type { Bootstrap } from "../bootstrap/steps.ts";
+import type { JournalMachine, JournalNode } from "../home/journal.ts";
+import type { Bootstrap } from "../provision/steps.ts";
 
 export function nodeAt(b: Bootstrap, at: number): JournalNode & { readonly machine: JournalMachine } {
   const node = b.steps.journal.identity?.nodes[at];

@@ -1,6 +1,6 @@
 /** A bootstrap at a vendor that is killed at each of its twelve steps, and when the vendor has made a machine and not said so. */
 import { afterEach, describe, expect, it } from "vitest";
-import { stepNames } from "../bootstrap/journal.ts";
+import { stepNames } from "../home/journal.ts";
 import { CloudStage } from "../testing/cloud-stage.ts";
 import { hetzner } from "../testing/cloud-vendors.ts";
 import type { Running } from "../testing/operator.ts";

@@ -2,11 +2,11 @@
 import { readdir } from "node:fs/promises";
 import { errnoOf } from "@aether/cloud/local/durable-file";
 import type { CloudSettings } from "@aether/core/config/cloud-settings";
-import { readJournal } from "../bootstrap/journal.ts";
+import { readJournal } from "../home/journal.ts";
 import type { InstancesAnswer } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";
 import { readContexts, type Context } from "../context/contexts.ts";
-import { clusterFolder, clustersFolder } from "../context/home.ts";
+import { clusterFolder, clustersFolder } from "../home/home.ts";
 import { Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 

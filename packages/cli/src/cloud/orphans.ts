@@ -5,8 +5,8 @@ import type { Instance } from "@aether/cloud/provider";
 import type { CloudSettings } from "@aether/core/config/cloud-settings";
 import { parseAddress } from "@aether/core/kernel/address";
 import { lookAtAddress } from "@aether/node/client/look-at-address";
-import { readClusterFile } from "../bootstrap/cluster-plan.ts";
-import { provider } from "../cluster/provider-call.ts";
+import { readClusterFile } from "../provision/cluster-plan.ts";
+import { provider } from "../provider/provider-call.ts";
 import { counted } from "../shell/counted.ts";
 import { confirmByName } from "../shell/confirm.ts";
 import type { Run } from "../shell/command.ts";
@@ -14,10 +14,10 @@ import { exit, Failure } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
 import { humanDuration, renderTable, type Column } from "../shell/table.ts";
-import { cloudProvider } from "./cloud-provider.ts";
+import { cloudProvider } from "../provider/cloud-provider.ts";
 import { knownClusters, type KnownClusters } from "./known-clusters.ts";
 import { costText, estimatesOf } from "./prices.ts";
-import { sideBySide } from "./side-by-side.ts";
+import { sideBySide } from "../provider/side-by-side.ts";
 
 export interface Orphan {
   readonly provider: string;

@@ -5,7 +5,7 @@
  */
 import type { CloudProvider } from "@aether/cloud/provider";
 import type { CloudName } from "@aether/core/config/cloud-settings";
-import { attempt } from "../cluster/provider-call.ts";
+import { attempt } from "../provider/provider-call.ts";
 
 interface PriceList {
   readonly currency: "EUR" | "USD";

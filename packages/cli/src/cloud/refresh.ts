@@ -2,14 +2,14 @@
 import { labelKeys } from "@aether/cloud/labels";
 import { reachableAt } from "@aether/cloud/machine";
 import type { Instance } from "@aether/cloud/provider";
-import { contextFor } from "../bootstrap/identity.ts";
-import { writeJournal, type Journal, type JournalNode } from "../bootstrap/journal.ts";
+import { contextFor } from "../provision/identity.ts";
+import { writeJournal, type Journal, type JournalNode } from "../home/journal.ts";
 import { caFile } from "../identity/pki.ts";
-import { ownLabels, provider, providerFor } from "../cluster/provider-call.ts";
+import { ownLabels, provider, providerFor } from "../provider/provider-call.ts";
 import type { InstanceAnswer, InstancesAnswer, NodesAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { saveContext } from "../context/contexts.ts";
-import type { ClusterFolder } from "../context/home.ts";
+import type { ClusterFolder } from "../home/home.ts";
 import type { Shell } from "../shell/shell.ts";
 
 export interface Managed {

@@ -10,7 +10,7 @@ import { exit } from "../shell/failure.ts";
 import { builtCommand } from "../testing/built-command.ts";
 import { Operator } from "../testing/operator.ts";
 import { lostWrites, startStream } from "../testing/stream-of-writes.ts";
-import type { ClusterView, MemberView } from "./members.ts";
+import type { ClusterView, MemberView } from "../members/members.ts";
 
 const local = readFileSync(join(import.meta.dirname, "../../../../fixtures/clusters/local.toml"), "utf8");
 

@@ -31,7 +31,7 @@ export const clusterCommands: readonly CommandSpec[] = [
       },
     ],
     outputs: tableAndJson,
-    load: () => import("./init.ts"),
+    load: () => import("../bootstrap/init.ts"),
   },
   {
     path: ["cluster", "bootstrap"],
@@ -204,7 +204,7 @@ export const clusterCommands: readonly CommandSpec[] = [
       timeout("how long to wait for the member (60s)"),
     ],
     outputs: tableAndJson,
-    load: () => import("./recover.ts"),
+    load: () => import("../recover/recover.ts"),
   },
   {
     path: ["cluster", "destroy"],

@@ -1,12 +1,12 @@
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { clusterLabels } from "@aether/cloud/labels";
-import { readClusterFile } from "../bootstrap/cluster-plan.ts";
-import { readJournal, writeJournal, type Journal } from "../bootstrap/journal.ts";
+import { readClusterFile } from "../provision/cluster-plan.ts";
+import { readJournal, writeJournal, type Journal } from "../home/journal.ts";
 import type { Doom, Doomed } from "../cloud/cloud-destroy.ts";
 import { contextOf } from "../context/connection.ts";
 import { forgetCluster } from "../context/contexts.ts";
-import { clusterFolder, type ClusterFolder } from "../context/home.ts";
+import { clusterFolder, type ClusterFolder } from "../home/home.ts";
 import { counted } from "../shell/counted.ts";
 import { confirmByName } from "../shell/confirm.ts";
 import type { Invocation, Run } from "../shell/command.ts";
@@ -16,8 +16,8 @@ import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
 import { readIfThere } from "@aether/cloud/local/durable-file";
-import { localProvider, withClusterLock } from "./local-cluster.ts";
-import { provider } from "./provider-call.ts";
+import { localProvider, withClusterLock } from "../provider/local-cluster.ts";
+import { provider } from "../provider/provider-call.ts";
 
 /** `aether cluster destroy [NAME]`. Interrupted, it is finished by running it again: the journal goes last. */
 export const run: Run = async (call, shell) => {

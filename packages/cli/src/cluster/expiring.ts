@@ -9,7 +9,7 @@ import { Failure } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";
 import { printable } from "../shell/printable.ts";
 import type { Paint } from "../shell/shell.ts";
-import type { MemberView } from "./members.ts";
+import type { MemberView } from "../members/members.ts";
 
 export interface Expiring {
   readonly role: "ca" | "member" | "operator" | "viewer";

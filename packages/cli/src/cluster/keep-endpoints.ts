@@ -1,10 +1,10 @@
 /** The context follows the members of a cluster in a cloud: a node that the leader has replaced has another address. */
 import { errnoOf } from "@aether/cloud/local/durable-file";
-import { readJournal } from "../bootstrap/journal.ts";
+import { readJournal } from "../home/journal.ts";
 import { isImported, readContexts, saveContext, type Context } from "../context/contexts.ts";
-import { clusterFolder } from "../context/home.ts";
+import { clusterFolder } from "../home/home.ts";
 import type { Shell } from "../shell/shell.ts";
-import type { MemberView } from "./members.ts";
+import type { MemberView } from "../members/members.ts";
 
 type Place = Pick<MemberView, "address" | "reach">;
 

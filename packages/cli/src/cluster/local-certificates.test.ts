@@ -6,8 +6,8 @@ import { clusterLabels } from "@aether/cloud/labels";
 import { deriveCa } from "@aether/node/identity/cluster-ca";
 import { flip, runPromise } from "effect/Effect";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { clusterFolder } from "../context/home.ts";
-import { localProvider } from "./local-cluster.ts";
+import { clusterFolder } from "../home/home.ts";
+import { localProvider } from "../provider/local-cluster.ts";
 
 let home: string;
 beforeEach(() => (home = mkdtempSync(join(tmpdir(), "aether-certificates-"))));

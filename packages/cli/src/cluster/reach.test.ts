@@ -3,14 +3,14 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { writeJournal, type Journal } from "../bootstrap/journal.ts";
+import { writeJournal, type Journal } from "../home/journal.ts";
 import type { Api, InstanceAnswer, MemberAnswer, NodeAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { readContexts, saveContext, type Context } from "../context/contexts.ts";
-import { clusterFolder } from "../context/home.ts";
+import { clusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { keepEndpoints } from "./keep-endpoints.ts";
-import { viewCluster, type MemberView } from "./members.ts";
+import { viewCluster, type MemberView } from "../members/members.ts";
 import { renderStatus } from "./status.ts";
 
 const cluster = { id: "c".repeat(32), name: "prod" };

@@ -7,50 +7,31 @@ import { value as reveal } from "effect/Redacted";
 import type { ScaleAnswer } from "@aether/core/cluster/decide";
 import { isCloud, sizeMax, type Provider } from "@aether/core/kernel/grammar";
 import { clusterLabels, labelKeys } from "@aether/cloud/labels";
-import { chooseAddresses, contextFor } from "../bootstrap/identity.ts";
-import { readJournal, writeJournal, type Journal, type JournalNode, type Seed } from "../bootstrap/journal.ts";
+import { chooseAddresses, contextFor } from "../provision/identity.ts";
+import { readJournal, writeJournal, type Journal, type JournalNode, type Seed } from "../home/journal.ts";
 import { caFile, issueMember, openAuthority } from "../identity/pki.ts";
 import { findSecret } from "../identity/cluster-secret.ts";
-import { awaitDaemons } from "../bootstrap/provision.ts";
+import { awaitDaemons } from "../provision/provision.ts";
 import { connect, type Connection } from "../context/connection.ts";
 import type { ClusterAnswer, NodeAnswer, NodesAnswer, Written } from "../context/api.ts";
 import { saveContext } from "../context/contexts.ts";
-import { clusterFolder, type ClusterFolder } from "../context/home.ts";
+import { clusterFolder } from "../home/home.ts";
 import { drain } from "../node/drain.ts";
-import { followNode } from "../node/row.ts";
+import { followNode } from "../members/row.ts";
 import { releaseNode, shutDown } from "../node/shutdown.ts";
 import { counted } from "../shell/counted.ts";
 import type { Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import { follow } from "../shell/progress.ts";
 import { printResult } from "../shell/result.ts";
-import type { Shell } from "../shell/shell.ts";
-import { instanceSpec, localProvider, requireJournal, withClusterLock } from "./local-cluster.ts";
-import { provider } from "./provider-call.ts";
-import { byNodeName, viewCluster } from "./members.ts";
+import type { Scaling } from "../provision/scaling.ts";
+import { instanceSpec, localProvider, requireJournal, withClusterLock } from "../provider/local-cluster.ts";
+import { provider } from "../provider/provider-call.ts";
+import { byNodeName, viewCluster } from "../members/members.ts";
 
 const nodeWaitMs = 120_000;
 /** A machine takes a minute or two until it runs, and as long to install what it needs. */
 const machineWaitMs = 600_000;
-
-export interface Scaling {
-  readonly shell: Shell;
-  readonly connection: Connection;
-  readonly folder: ClusterFolder;
-  readonly withinMs: number;
-  readonly say: (text: string) => void;
-  /** As last written; null on a computer that did not make the cluster, which then is in a cloud. */
-  journal: Journal | null;
-  /** With provider hosts. */
-  hosts?: NodeProvisioner;
-}
-
-export interface NodeProvisioner {
-  /** Resolves when the node that the cluster expects is on duty. */
-  add(row: NodeAnswer): Promise<void>;
-  /** Of a node that has left. */
-  remove(name: string): Promise<void>;
-}
 
 /** Its instances are made and removed here. */
 interface LocalScaling extends Scaling {

@@ -2,7 +2,7 @@
 import type { MemberAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { Failure } from "../shell/failure.ts";
-import type { MemberView } from "./members.ts";
+import type { MemberView } from "../members/members.ts";
 
 /** Far more than a daemon reads or grows by in a minute of answering questions and heartbeats. */
 const stepBytes = 32 * 1024 * 1024;

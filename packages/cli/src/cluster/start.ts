@@ -1,16 +1,16 @@
 import { clusterLabels } from "@aether/cloud/labels";
-import { awaitDaemons, failIfEnded } from "../bootstrap/provision.ts";
-import { readJournal, type Journal } from "../bootstrap/journal.ts";
+import { awaitDaemons, failIfEnded } from "../provision/provision.ts";
+import { readJournal, type Journal } from "../home/journal.ts";
 import { connectContext, contextOf, type Connection } from "../context/connection.ts";
-import { clusterFolder, type ClusterFolder } from "../context/home.ts";
+import { clusterFolder, type ClusterFolder } from "../home/home.ts";
 import type { Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { follow } from "../shell/progress.ts";
 import { printResult } from "../shell/result.ts";
 import { waitFor } from "../shell/wait.ts";
-import { instanceSpec, localProvider, requireJournal, withClusterLock } from "./local-cluster.ts";
-import { provider } from "./provider-call.ts";
-import { viewCluster, type ClusterView, type MemberView } from "./members.ts";
+import { instanceSpec, localProvider, requireJournal, withClusterLock } from "../provider/local-cluster.ts";
+import { provider } from "../provider/provider-call.ts";
+import { viewCluster, type ClusterView, type MemberView } from "../members/members.ts";
 import { StartProgress } from "./start-progress.ts";
 
 const waitMs = 60_000;
@@ -24,7 +24,7 @@ export const run: Run = async (call, shell) => {
   const withinMs = call.duration("timeout") ?? waitMs;
   const started = await withClusterLock(folder, "cluster start", async () => {
     if (journal.hosts !== undefined) {
-      const hosts = (await import("../hosts/access.ts")).openHosts(journal.hosts, folder, shell);
+      const hosts = (await import("../provider/hosts-access.ts")).openHosts(journal.hosts, folder, shell);
       const { startDaemons, awaitNodes } = await import("../hosts/daemons.ts");
       const begun = await startDaemons(hosts, journal, say);
       await awaitNodes(hosts, context, journal.identity?.nodes ?? [], withinMs, say);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { MemberView } from "./members.ts";
+import type { MemberView } from "../members/members.ts";
 import { renderNotes } from "./status-notes.ts";
 
 const member = (name: string, more: Partial<MemberView> = {}): MemberView => ({

@@ -2,7 +2,7 @@
 import { isOutOfDate, outOfDateHint } from "../context/https-api.ts";
 import type { Shell } from "../shell/shell.ts";
 import { humanDuration } from "../shell/table.ts";
-import type { ClusterView } from "./members.ts";
+import type { ClusterView } from "../members/members.ts";
 
 /** Lines with their ends, or "". */
 export function renderNotes(view: Pick<ClusterView, "leader" | "members" | "clocks">, paint: Shell["paint"]): string {

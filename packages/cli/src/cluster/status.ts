@@ -1,5 +1,5 @@
 import { dutyWord } from "@aether/core/node/transitions";
-import { renderBackups, type BackupsView } from "../backup/status-text.ts";
+import { renderBackups, type BackupsView } from "./backups-text.ts";
 import { renderFleet } from "../cloud/fleet-text.ts";
 import type { BackupsAnswer, InstancesAnswer } from "../context/api.ts";
 import type { Invocation, Run } from "../shell/command.ts";
@@ -9,7 +9,7 @@ import { renderTable, type Column } from "../shell/table.ts";
 import { connectContext, contextOf, type Connection } from "../context/connection.ts";
 import { findExpiring, renderExpiring, type Expiring } from "./expiring.ts";
 import { keepEndpoints } from "./keep-endpoints.ts";
-import { viewCluster, type ClusterView, type MemberView } from "./members.ts";
+import { viewCluster, type ClusterView, type MemberView } from "../members/members.ts";
 import { renderNotes } from "./status-notes.ts";
 import { readUpgrade, renderUpgrade, runningId, upgradeStatus, type UpgradeStatus } from "./versions.ts";
 

@@ -4,8 +4,8 @@ import type { Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { follow } from "../shell/progress.ts";
 import { printResult } from "../shell/result.ts";
-import { requireJournal, withClusterLock } from "./local-cluster.ts";
-import { ownLabels, provider, providerFor } from "./provider-call.ts";
+import { requireJournal, withClusterLock } from "../provider/local-cluster.ts";
+import { ownLabels, provider, providerFor } from "../provider/provider-call.ts";
 
 /** `aether cluster stop`: each member ends gracefully and knows everything it knew when it is started again. */
 export const run: Run = async (call, shell) => {
@@ -14,7 +14,7 @@ export const run: Run = async (call, shell) => {
   const progress = follow(shell);
   const stopped = await withClusterLock(folder, "cluster stop", async () => {
     if (journal.hosts !== undefined) {
-      const hosts = (await import("../hosts/access.ts")).openHosts(journal.hosts, folder, shell);
+      const hosts = (await import("../provider/hosts-access.ts")).openHosts(journal.hosts, folder, shell);
       const { stopDaemons } = await import("../hosts/daemons.ts");
       return stopDaemons(
         hosts,

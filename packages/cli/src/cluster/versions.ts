@@ -6,7 +6,7 @@ import type { Api } from "../context/api.ts";
 import { Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { humanDuration } from "../shell/table.ts";
-import type { ClusterView, MemberView } from "./members.ts";
+import type { ClusterView, MemberView } from "../members/members.ts";
 
 type Member = Pick<MemberView, "name" | "version" | "release">;
 type Seen = Pick<ClusterView, "featureLevel"> & { readonly members: readonly Member[] };

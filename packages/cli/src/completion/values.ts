@@ -1,5 +1,5 @@
 /** `aether __complete KIND [TYPED]`: the names that exist, one a line. Whatever goes wrong, it prints less and never fails: it runs on a TAB. */
-import { shortCommit } from "../backup/commit-text.ts";
+import { shortCommit } from "../repository/commit-text.ts";
 import type { Api, BackupsAnswer, NodesAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import { readContexts } from "../context/contexts.ts";

@@ -7,7 +7,7 @@ import { stringify } from "smol-toml";
 import { exit, Failure } from "../shell/failure.ts";
 import { suggest } from "../shell/suggest.ts";
 import { homePath, readTextIfThere } from "../shell/text-file.ts";
-import { contextsFile, importedFiles } from "./home.ts";
+import { contextsFile, importedFiles } from "../home/home.ts";
 
 export interface Context {
   readonly name: string;

@@ -11,7 +11,7 @@ import { decodeAccess, parseAccess, type ParsedAccess } from "./access-file.ts";
 import { givenEndpoint } from "./connection.ts";
 import { readContexts, saveContext, type Context } from "./contexts.ts";
 import { checkDates } from "./credentials.ts";
-import { clusterFolder, importedFiles } from "./home.ts";
+import { clusterFolder, importedFiles } from "../home/home.ts";
 
 /** It becomes the name of a folder. */
 const namePattern = /^[A-Za-z0-9][\w.@-]{0,127}$/;

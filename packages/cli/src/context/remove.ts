@@ -4,7 +4,7 @@ import { confirmByName } from "../shell/confirm.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import { chooseContext, forgetContext, isImported, readContexts } from "./contexts.ts";
-import { clusterFolder } from "./home.ts";
+import { clusterFolder } from "../home/home.ts";
 
 /** `aether context remove NAME`. */
 export const run: Run = async (call, shell) => {

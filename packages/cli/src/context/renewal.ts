@@ -12,7 +12,7 @@ import type { Shell } from "../shell/shell.ts";
 import type { Api, CertificateAnswer } from "./api.ts";
 import type { Context } from "./contexts.ts";
 import { readCredentials } from "./credentials.ts";
-import { clusterFolder } from "./home.ts";
+import { clusterFolder } from "../home/home.ts";
 import { openHttpsApi } from "./https-api.ts";
 
 type Here = Pick<Shell, "env" | "home" | "err">;

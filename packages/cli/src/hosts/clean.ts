@@ -1,12 +1,12 @@
 /** `aether host clean HOST`: removes an abandoned installation, so that the host is free again. */
 import { nodeOf } from "@aether/cloud/hosts/installations";
 import { uninstaller } from "@aether/cloud/hosts/scripts";
-import { withClusterLock } from "../cluster/local-cluster.ts";
+import { withClusterLock } from "../provider/local-cluster.ts";
 import { contextOf } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
-import { onHosts } from "./access.ts";
+import { onHosts } from "../provider/hosts-access.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
 
 export const run: Run = async (call, shell) => {

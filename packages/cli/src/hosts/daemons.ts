@@ -2,13 +2,13 @@
 import { makeHostsProvider } from "@aether/cloud/hosts";
 import type { HostInstances } from "@aether/cloud/hosts/instances";
 import { clusterLabels } from "@aether/cloud/labels";
-import { dialOf, type Journal, type JournalNode } from "../bootstrap/journal.ts";
-import { awaitDaemons } from "../bootstrap/provision.ts";
-import { sideBySide } from "../cloud/side-by-side.ts";
+import { dialOf, type Journal, type JournalNode } from "../home/journal.ts";
+import { awaitDaemons } from "../provision/provision.ts";
+import { sideBySide } from "../provider/side-by-side.ts";
 import { connectContext } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";
 import { exit, Failure } from "../shell/failure.ts";
-import { onHosts } from "./access.ts";
+import { onHosts } from "../provider/hosts-access.ts";
 
 type Say = (text: string) => void;
 

@@ -8,18 +8,18 @@ import { uninstaller } from "@aether/cloud/hosts/scripts";
 import { carries, clusterLabels, labelKeys } from "@aether/cloud/labels";
 import { readIfThere } from "@aether/cloud/local/durable-file";
 import type { HostsSettings } from "@aether/core/config/hosts-settings";
-import { writeJournal, type Journal } from "../bootstrap/journal.ts";
-import { sideBySide } from "../cloud/side-by-side.ts";
-import { withClusterLock } from "../cluster/local-cluster.ts";
+import { writeJournal, type Journal } from "../home/journal.ts";
+import { sideBySide } from "../provider/side-by-side.ts";
+import { withClusterLock } from "../provider/local-cluster.ts";
 import { forgetContext } from "../context/contexts.ts";
-import { clusterFolder } from "../context/home.ts";
+import { clusterFolder } from "../home/home.ts";
 import type { Invocation } from "../shell/command.ts";
 import { confirmByName } from "../shell/confirm.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
-import { onHosts, openHosts } from "./access.ts";
+import { onHosts, openHosts } from "../provider/hosts-access.ts";
 import { installedOf } from "./list.ts";
 
 export interface Doomed {

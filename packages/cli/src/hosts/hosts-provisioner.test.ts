@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { fault } from "@aether/cloud/hosts/failure";
 import type { HostInstances } from "@aether/cloud/hosts/instances";
-import type { Bootstrap } from "../bootstrap/steps.ts";
+import type { Bootstrap } from "../provision/steps.ts";
 import { rollBack } from "./hosts-provisioner.ts";
 
 it.each([

@@ -10,10 +10,10 @@ import { makeJoins, type Joins } from "@aether/node/enrolment/joins";
 import { enrol, EnrolmentFailed } from "@aether/node/enrolment/provisioner";
 import { parseBundleUrl } from "@aether/node/enrolment/start-script";
 import { readUserData, userDataFor } from "@aether/node/enrolment/user-data";
-import type { Journal, JournalNode } from "../bootstrap/journal.ts";
-import type { ClusterFolder } from "../context/home.ts";
+import type { Journal, JournalNode } from "../home/journal.ts";
+import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";
-import { onHosts } from "./access.ts";
+import { onHosts } from "../provider/hosts-access.ts";
 import { hostOfNode } from "./placement.ts";
 
 export class Installer {

@@ -1,13 +1,13 @@
 /** `aether cluster apply` with other `[[hosts]]`. A host is known by its peer address; all else of it may change. */
 import { changeInstallations } from "@aether/cloud/hosts/installations";
 import type { HostsSettings } from "@aether/core/config/hosts-settings";
-import { dialOf, readJournal, type Journal } from "../bootstrap/journal.ts";
+import { dialOf, readJournal, type Journal } from "../home/journal.ts";
 import type { NodesAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { readContexts, saveContext } from "../context/contexts.ts";
-import { clusterFolder } from "../context/home.ts";
+import { clusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";
-import { onHosts } from "./access.ts";
+import { onHosts } from "../provider/hosts-access.ts";
 
 /** Every node must keep its entry: without it nobody could start, move or remove the node. */
 export async function refuseDropped({ inventory }: HostsSettings, { api, context }: Connection, home: string): Promise<void> {

@@ -1,12 +1,12 @@
 /** `aether host list`: the inventory, and what is installed on each host. */
 import type { Instance } from "@aether/cloud/provider";
-import { sideBySide } from "../cloud/side-by-side.ts";
+import { sideBySide } from "../provider/side-by-side.ts";
 import { contextOf } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import { renderTable, type Column } from "../shell/table.ts";
-import { onHosts } from "./access.ts";
+import { onHosts } from "../provider/hosts-access.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
 
 interface Row {

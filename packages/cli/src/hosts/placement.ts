@@ -1,7 +1,7 @@
 /** Which host a node is on, and which one the next node gets. Pure. */
 import { loginPattern, withPort } from "@aether/core/config/hosts-section";
 import type { Host, HostsSettings } from "@aether/core/config/hosts-settings";
-import type { JournalNode } from "../bootstrap/journal.ts";
+import type { JournalNode } from "../home/journal.ts";
 import { usage } from "../shell/failure.ts";
 
 /** At most `count` of `free`: each time one of the zone with the fewest nodes, and of those the first. */

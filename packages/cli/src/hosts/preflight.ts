@@ -4,7 +4,7 @@ import type { HostInstances } from "@aether/cloud/hosts/instances";
 import type { Host } from "@aether/core/config/hosts-settings";
 import { counted } from "../shell/counted.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
-import { onHosts } from "./access.ts";
+import { onHosts } from "../provider/hosts-access.ts";
 
 export interface Candidates {
   readonly hosts: readonly Host[];

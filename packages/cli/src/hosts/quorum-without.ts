@@ -1,5 +1,5 @@
 /** Whether a cluster can do without one node. A member that answers this computer may still be cut off from its peers. */
-import { viewCluster } from "../cluster/members.ts";
+import { viewCluster } from "../members/members.ts";
 import type { MemberAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { exit, Failure } from "../shell/failure.ts";

@@ -1,13 +1,13 @@
 /** `aether node replace NODE`: the node keeps its name, and comes back as a new member on an empty disk. Interrupted, it resumes. */
 import { bookKeys } from "@aether/cloud/derivation";
 import type { Installation } from "@aether/cloud/hosts/installations";
-import type { JournalNode } from "../bootstrap/journal.ts";
-import { withClusterLock } from "../cluster/local-cluster.ts";
-import { viewCluster, type ClusterView } from "../cluster/members.ts";
+import type { JournalNode } from "../home/journal.ts";
+import { withClusterLock } from "../provider/local-cluster.ts";
+import { viewCluster, type ClusterView } from "../members/members.ts";
 import type { NodeAnswer } from "../context/api.ts";
 import { connect, connectContext, type Connection } from "../context/connection.ts";
-import { nodeNamed } from "../node/node-name.ts";
-import { askDuty, followNode, readNode } from "../node/row.ts";
+import { nodeNamed } from "../members/node-name.ts";
+import { askDuty, followNode, readNode } from "../members/row.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { confirmByName } from "../shell/confirm.ts";
 import { exit, Failure } from "../shell/failure.ts";

@@ -3,11 +3,11 @@ import { CloudFailure } from "@aether/cloud/failure";
 import { asAnswer } from "@aether/cloud/hosts/failure";
 import { daemonOn, dialFrom, routeOf } from "@aether/cloud/hosts/port-checks";
 import { routesIn, type HostsSettings } from "@aether/core/config/hosts-settings";
-import { sideBySide } from "../cloud/side-by-side.ts";
+import { sideBySide } from "../provider/side-by-side.ts";
 import type { Api, NodesAnswer } from "../context/api.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
-import { ownLogins } from "./access.ts";
+import { ownLogins } from "../provider/hosts-access.ts";
 
 /** `inForce`: the configuration in the cluster's row. Only routes between hosts with nodes count; the others are checked before use. */
 export async function refuseBrokenRoutes(

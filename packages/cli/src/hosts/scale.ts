@@ -1,9 +1,9 @@
 /** The part of `aether cluster scale` that installs on hosts and removes from them. */
 import type { Host } from "@aether/core/config/hosts-settings";
-import { viewCluster } from "../cluster/members.ts";
-import type { NodeProvisioner, Scaling } from "../cluster/scale.ts";
+import { viewCluster } from "../members/members.ts";
+import type { NodeProvisioner, Scaling } from "../provision/scaling.ts";
 import type { NodeAnswer } from "../context/api.ts";
-import { followNode } from "../node/row.ts";
+import { followNode } from "../members/row.ts";
 import type { Invocation } from "../shell/command.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
 import { nodeOn } from "./placement.ts";

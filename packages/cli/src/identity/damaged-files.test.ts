@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { clusterFolder } from "../context/home.ts";
+import { clusterFolder } from "../home/home.ts";
 import { exit } from "../shell/failure.ts";
 import { keptSecret } from "./cluster-secret.ts";
 import { openAuthority } from "./pki.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { encodeEntry, decodeEntry } from "@aether/store/events/entry-codec";
 import { formatLog, openLog } from "@aether/store/log/open";
-import type { ClusterView } from "../cluster/members.ts";
+import type { ClusterView } from "../members/members.ts";
 import { exit } from "../shell/failure.ts";
 import { Operator } from "../testing/operator.ts";
 

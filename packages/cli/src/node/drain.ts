@@ -5,8 +5,8 @@ import { exit, Failure } from "../shell/failure.ts";
 import { follow } from "../shell/progress.ts";
 import { printResult } from "../shell/result.ts";
 import type { Api } from "../context/api.ts";
-import { askDuty, followNode } from "./row.ts";
-import { nodeNamed } from "./node-name.ts";
+import { askDuty, followNode } from "../members/row.ts";
+import { nodeNamed } from "../members/node-name.ts";
 
 const followMs = 60_000;
 

@@ -1,7 +1,7 @@
 import { dutyWord } from "@aether/core/node/transitions";
 import type { NodesAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
-import { byNodeName } from "../cluster/members.ts";
+import { byNodeName } from "../members/members.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";

@@ -3,13 +3,13 @@ import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { LogLine } from "@aether/node/process/log-tail";
 import { firstReleaseId } from "@aether/core/upgrade/versions";
-import { viewCluster, type MemberView } from "../cluster/members.ts";
+import { viewCluster, type MemberView } from "../members/members.ts";
 import { connect, type Connection } from "../context/connection.ts";
 import { NoAccess } from "../context/https-api.ts";
 import type { Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
-import { sameNode } from "./node-name.ts";
+import { sameNode } from "../members/node-name.ts";
 
 const linesByDefault = 100;
 const againMs = 2_000;

@@ -3,7 +3,7 @@ import type { Written } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
-import { nodeNamed } from "./node-name.ts";
+import { nodeNamed } from "../members/node-name.ts";
 
 /** `aether node retry NODE`. */
 export const run: Run = async (call, shell) => {

@@ -4,8 +4,8 @@ import { connect } from "../context/connection.ts";
 import { renderEntry } from "../log/render.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
-import { readNode } from "./row.ts";
-import { nodeNamed } from "./node-name.ts";
+import { readNode } from "../members/row.ts";
+import { nodeNamed } from "../members/node-name.ts";
 
 const eventsShown = 10;
 

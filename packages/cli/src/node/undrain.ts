@@ -1,8 +1,8 @@
 import { connect } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
-import { askDuty } from "./row.ts";
-import { nodeNamed } from "./node-name.ts";
+import { askDuty } from "../members/row.ts";
+import { nodeNamed } from "../members/node-name.ts";
 
 /** `aether node undrain NODE`. */
 export const run: Run = async (call, shell) => {

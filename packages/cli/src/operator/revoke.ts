@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { viewCluster } from "../cluster/members.ts";
+import { viewCluster } from "../members/members.ts";
 import type { Written } from "../context/api.ts";
 import { connect, type Connection } from "../context/connection.ts";
 import { checkedName } from "../identity/person.ts";

@@ -10,11 +10,11 @@ import {
   prepareRecovery,
   type RecoverFolderWish,
 } from "@aether/node/recovery/recover-folder";
-import { chooseAddresses } from "../bootstrap/identity.ts";
-import { readJournal, type Journal } from "../bootstrap/journal.ts";
+import { chooseAddresses } from "../provision/identity.ts";
+import { readJournal, type Journal } from "../home/journal.ts";
 import { contextOf } from "../context/connection.ts";
 import { contextOfCluster, readContexts, type Context } from "../context/contexts.ts";
-import { clusterFolder, clustersFolder, type ClusterFolder } from "../context/home.ts";
+import { clusterFolder, clustersFolder, type ClusterFolder } from "../home/home.ts";
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";

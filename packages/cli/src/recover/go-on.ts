@@ -7,23 +7,23 @@ import { readIfThere, writeDurably } from "@aether/cloud/local/durable-file";
 import { releaseInstance } from "@aether/cloud/local/release";
 import type { Instance } from "@aether/cloud/provider";
 import type { FinishedRecovery } from "@aether/node/recovery/recover-folder";
-import { contextFor } from "../bootstrap/identity.ts";
-import { writeJournal, type JournalNode } from "../bootstrap/journal.ts";
+import { contextFor } from "../provision/identity.ts";
+import { writeJournal, type JournalNode } from "../home/journal.ts";
 import { ownName } from "../identity/person.ts";
 import { issueMember, issuePeople, openAuthority } from "../identity/pki.ts";
 import { findSecret } from "../identity/cluster-secret.ts";
-import { awaitDaemons } from "../bootstrap/provision.ts";
-import { instanceSpec, localProvider } from "../cluster/local-cluster.ts";
-import { provider } from "../cluster/provider-call.ts";
+import { awaitDaemons } from "../provision/provision.ts";
+import { instanceSpec, localProvider } from "../provider/local-cluster.ts";
+import { provider } from "../provider/provider-call.ts";
 import type { ClusterAnswer, MemberAnswer, NodesAnswer } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";
 import { saveContext, type Context } from "../context/contexts.ts";
-import type { ClusterFolder } from "../context/home.ts";
+import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { stepProgress } from "../shell/progress.ts";
 import type { Shell } from "../shell/shell.ts";
 import { waitFor } from "../shell/wait.ts";
-import { removeRecoverJournal, type RecoverJournal } from "./recover-journal.ts";
+import { removeRecoverJournal, type RecoverJournal } from "../home/recover-journal.ts";
 
 export const stepNames = [
   "put the recovered disk in its place",

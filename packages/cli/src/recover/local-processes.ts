@@ -1,9 +1,9 @@
 /** Members that run on this computer, told by their processes and by who has their data folders open. */
 import { clusterLabels } from "@aether/cloud/labels";
 import { isFolderOpen } from "@aether/store/log/open";
-import { localProvider } from "../cluster/local-cluster.ts";
-import { provider } from "../cluster/provider-call.ts";
-import type { ClusterFolder } from "../context/home.ts";
+import { localProvider } from "../provider/local-cluster.ts";
+import { provider } from "../provider/provider-call.ts";
+import type { ClusterFolder } from "../home/home.ts";
 import { dataFolder } from "./found-disk.ts";
 import type { ProcessOf } from "./old-members.ts";
 

@@ -11,8 +11,8 @@ import type { BackupsAnswer, EntryAnswer, MemberAnswer, NodesAnswer, SettingsAns
 import { connectContext } from "../context/connection.ts";
 import { openHttpsApi } from "../context/https-api.ts";
 import { readContexts } from "../context/contexts.ts";
-import type { ClusterView } from "../cluster/members.ts";
-import { findDaemon } from "../cluster/local-cluster.ts";
+import type { ClusterView } from "../members/members.ts";
+import { findDaemon } from "../bundle/find-daemon.ts";
 import { settingPath } from "../settings/setting.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { Operator } from "../testing/operator.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { buildGuest, type Guest } from "@aether/cloud/testing/hosts/guest";
 import { HostsLab, labObstacle } from "@aether/cloud/testing/hosts/lab";
-import type { ClusterView } from "../cluster/members.ts";
+import type { ClusterView } from "../members/members.ts";
 import { waitFor } from "../shell/wait.ts";
 import { operatorIn } from "./hosts-operator.ts";
 import type { Operator } from "./operator.ts";

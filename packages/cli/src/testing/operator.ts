@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
 import type { InstanceRecord } from "@aether/cloud/local/registry";
-import type { Journal } from "../bootstrap/journal.ts";
+import type { Journal } from "../home/journal.ts";
 import { builtCommand, compileCache } from "./built-command.ts";
 
 export interface Ended {

@@ -7,8 +7,8 @@ import { featureLevel } from "@aether/core/cluster/feature-level";
 import type { Release } from "@aether/core/upgrade/release";
 import { version as ownVersion } from "@aether/node/process/version";
 import { buildOf } from "@aether/node/release/archive";
-import { bundleFiles, releaseOf } from "../cloud/bundle-files.ts";
-import { writeTarball } from "../cloud/tarball.ts";
+import { bundleFiles, releaseOf } from "../bundle/bundle-files.ts";
+import { writeTarball } from "../bundle/tarball.ts";
 
 const root = resolve(import.meta.dirname, "../../../..");
 

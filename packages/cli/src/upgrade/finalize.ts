@@ -1,6 +1,6 @@
 /** `aether cluster upgrade --finalize`: the feature level rises now, and not after a day. */
 import type { FinalizeAnswer } from "@aether/core/api/upgrades";
-import type { ClusterView } from "../cluster/members.ts";
+import type { ClusterView } from "../members/members.ts";
 import type { Connection } from "../context/connection.ts";
 import type { Invocation } from "../shell/command.ts";
 import { confirm } from "../shell/confirm.ts";

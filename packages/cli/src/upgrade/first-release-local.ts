@@ -9,10 +9,10 @@ import { ownPlatform } from "@aether/node/release/identify";
 import type { ProgramFiles } from "@aether/node/release/program";
 import { preserve, stageBundle } from "@aether/node/release/staging";
 import { lackOfRoom } from "@aether/node/release/upload";
-import { localProvider, requireJournal, withClusterLock } from "../cluster/local-cluster.ts";
-import type { ClusterView, MemberView } from "../cluster/members.ts";
-import { provider } from "../cluster/provider-call.ts";
-import type { ClusterFolder } from "../context/home.ts";
+import { localProvider, requireJournal, withClusterLock } from "../provider/local-cluster.ts";
+import type { ClusterView, MemberView } from "../members/members.ts";
+import { provider } from "../provider/provider-call.ts";
+import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure, refused } from "../shell/failure.ts";
 import { bundleFor, type Route } from "./route.ts";
 

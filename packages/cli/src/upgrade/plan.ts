@@ -2,7 +2,7 @@
 import type { Release } from "@aether/core/upgrade/release";
 import type { UpgradeRow } from "@aether/core/upgrade/state";
 import { compareVersions, levelFault } from "@aether/core/upgrade/versions";
-import type { ClusterView, MemberView } from "../cluster/members.ts";
+import type { ClusterView, MemberView } from "../members/members.ts";
 import { runningId } from "../cluster/versions.ts";
 
 export type Seen = Pick<ClusterView, "leader" | "featureLevel"> & {

@@ -1,11 +1,11 @@
 /** The upgrade itself. Each step is chosen from the cluster as it is now, so another run, or a second terminal, goes on from anywhere. */
 import type { Reason } from "@aether/core/kernel/command";
 import { firstReleaseId, versionOf } from "@aether/core/upgrade/versions";
-import { viewCluster, type MemberView } from "../cluster/members.ts";
+import { viewCluster, type MemberView } from "../members/members.ts";
 import { runningId } from "../cluster/versions.ts";
 import type { MemberAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
-import { askMember, othersHold } from "../rolling/restart-members.ts";
+import { askMember, othersHold } from "../members/restart-members.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { waitFor, type Probed } from "../shell/wait.ts";

@@ -2,7 +2,7 @@
 import { open } from "node:fs/promises";
 import { bundlePartBytesMax } from "@aether/core/upgrade/versions";
 import type { Trial } from "@aether/node/release/folder";
-import type { MemberView } from "../cluster/members.ts";
+import type { MemberView } from "../members/members.ts";
 import type { Api, MemberAnswer } from "../context/api.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import type { Archive, Bundle } from "./bundles.ts";

@@ -1,6 +1,6 @@
 /** The cluster before an upgrade. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { viewCluster, type ClusterView } from "../cluster/members.ts";
+import { viewCluster, type ClusterView } from "../members/members.ts";
 import type { Connection } from "../context/connection.ts";
 import { exit, Failure } from "../shell/failure.ts";
 

@@ -1,4 +1,4 @@
-import { decodeConfigChange } from "../config-change.ts";
+import { decodeConfigChange } from "../core/config-change.ts";
 import { collect, hasNews } from "../core/ready.ts";
 import { sendDue } from "../core/sending.ts";
 import {

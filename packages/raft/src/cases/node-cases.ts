@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { decodeConfigChange } from "../config-change.ts";
+import { decodeConfigChange } from "../core/config-change.ts";
 import { isMember, memberIds } from "../core/confchange.ts";
 import { onVoteResponse } from "../core/election.ts";
 import { onAppend, onHeartbeat } from "../core/replication.ts";

@@ -1,5 +1,5 @@
 import { invariant } from "../errors.ts";
-import { applyConfigChange } from "../config-change.ts";
+import { applyConfigChange } from "./config-change.ts";
 import type { ConfigChange, Index, Membership, NodeId } from "../types.ts";
 import { isMember, memberIds } from "./confchange.ts";
 import { advanceReads } from "./reads.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { Lone, membershipOf, unlimited } from "../cases/lone.ts";
-import { encodeConfigChange } from "../config-change.ts";
+import { encodeConfigChange } from "./config-change.ts";
 import { type ConfigChange, type Entry, Kind } from "../types.ts";
 import { collect } from "./ready.ts";
 

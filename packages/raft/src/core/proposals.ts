@@ -1,5 +1,5 @@
 import { Broken, invariant } from "../errors.ts";
-import { encodeConfigChange, applyConfigChange } from "../config-change.ts";
+import { encodeConfigChange, applyConfigChange } from "./config-change.ts";
 import { type ConfigChange, type Entry, type Index, Kind, type Outcome, type Refusal } from "../types.ts";
 import { isJoint, memberIds } from "./confchange.ts";
 import type { OwnRun, RaftState } from "./state.ts";

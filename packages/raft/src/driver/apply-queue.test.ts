@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { encodeConfigChange } from "../config-change.ts";
+import { encodeConfigChange } from "../core/config-change.ts";
 import { emptyMembership } from "../core/confchange.ts";
 import { Broken } from "../errors.ts";
 import { type Entry, Kind, type Membership, type SnapMeta } from "../types.ts";

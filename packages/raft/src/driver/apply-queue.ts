@@ -1,4 +1,4 @@
-import { decodeConfigChange } from "../config-change.ts";
+import { decodeConfigChange } from "../core/config-change.ts";
 import { invariant } from "../errors.ts";
 import { type ConfigChange, type Entry, type Index, Kind, type Membership, type SnapMeta, type StateMachine } from "../types.ts";
 

@@ -3,7 +3,7 @@
  * order: the durable write begins (and runs on while the loop does), messages that may leave at once, entries to apply,
  * answers. What must not be said before it is durable (`thenSend`) leaves only when {@link GroupCommit} says so.
  */
-import { applyConfigChange } from "../config-change.ts";
+import { applyConfigChange } from "../core/config-change.ts";
 import { ChangeRefused, TransferFailed } from "../errors.ts";
 import {
   type AppendBatch,

@@ -1,6 +1,6 @@
 import { ChangeRefused, TransferFailed } from "../errors.ts";
 import { isJoint } from "../core/confchange.ts";
-import { applyConfigChange } from "../config-change.ts";
+import { applyConfigChange } from "../core/config-change.ts";
 import type { Clock, ConfigChange, Entry, Index, Membership, NodeId, Role, Term } from "../types.ts";
 
 interface PendingChange {

@@ -1,4 +1,4 @@
-import { decodeConfigChange } from "../config-change.ts";
+import { decodeConfigChange } from "../core/config-change.ts";
 import { makeCore } from "../core/core.ts";
 import { makeMemoryLog, type MemoryLog, type MemoryLogContent } from "../memory-log.ts";
 import {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { applyConfigChange, encodeConfigChange } from "@aether/raft/config-change";
+import { applyConfigChange, encodeConfigChange } from "@aether/raft/core/config-change";
 import { type Change, type ConfigChange, type Entry, Kind, type Membership } from "@aether/raft/types";
 import { wrongChange } from "./changes.ts";
 

@@ -1,4 +1,4 @@
-import { decodeConfigChange } from "@aether/raft/config-change";
+import { decodeConfigChange } from "@aether/raft/core/config-change";
 import type { Entry, Membership, NodeId } from "@aether/raft/types";
 
 type Standing = "voter" | "learner" | "stranger";

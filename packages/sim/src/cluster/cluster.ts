@@ -1,7 +1,7 @@
 /** The nodes of one run, the network between them, and what everybody in the simulator needs to know of the whole. */
 import type { Command } from "@aether/core/kernel/command";
 import type { Registry } from "@aether/core/kernel/registry";
-import { applyConfigChange, decodeConfigChange } from "@aether/raft/config-change";
+import { applyConfigChange, decodeConfigChange } from "@aether/raft/core/config-change";
 import {
   type Entry,
   type EntryId,
@@ -15,7 +15,7 @@ import type { Answer, Submission } from "@aether/store/types";
 import { presentBuild } from "../builds/build.ts";
 import { Answers } from "../checks/answers.ts";
 import { Candidacies } from "../checks/candidacies.ts";
-import { LivenessCheck, type OpenCall } from "../checks/liveness.ts";
+import { LivenessCheck, type OpenCall } from "./liveness-check.ts";
 import { History, isQuorum } from "../checks/history.ts";
 import { hold, Violation } from "../checks/violation.ts";
 import type { Device, DeviceFaults } from "../disk/device.ts";
@@ -23,7 +23,7 @@ import { calm, Network } from "../net/network.ts";
 import type { Plan } from "../plan.ts";
 import { makeStream, type Stream } from "../world/stream.ts";
 import { type Process, World } from "../world/world.ts";
-import { diskEnds } from "./names.ts";
+import { diskEnds } from "../world/names.ts";
 import { rulesOf } from "./rules.ts";
 import { type Image, type Running, SimNode } from "./node.ts";
 

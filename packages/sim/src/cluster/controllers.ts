@@ -1,7 +1,7 @@
 /** Starts the daemon's list of controllers on a simulated node. */
 import type { LeaderDutiesOptions } from "@aether/node/controllers/leader-duties";
 import { makeLog } from "@aether/node/process/log";
-import { clusterId, clusterName } from "./names.ts";
+import { clusterId, clusterName } from "../world/names.ts";
 import type { Running } from "./node.ts";
 import type { StartParts } from "./start.ts";
 

@@ -4,7 +4,7 @@ import type { Place } from "@aether/node/daemon/join";
 import type { PeerStatus } from "@aether/node/member/peer-status";
 import type { PeerAddress } from "@aether/node/member/peer-addresses";
 import type { Cluster } from "./cluster.ts";
-import { addressOf, clusterName } from "./names.ts";
+import { addressOf, clusterName } from "../world/names.ts";
 import type { SimNode } from "./node.ts";
 import { gather } from "./peer-status.ts";
 

@@ -14,7 +14,7 @@ import type { Endpoint } from "../net/endpoint.ts";
 import { type ClockFaults, makeProcessClock } from "../world/process-clock.ts";
 import { Process } from "../world/world.ts";
 import type { Cluster } from "./cluster.ts";
-import { clusterId } from "./names.ts";
+import { clusterId } from "../world/names.ts";
 import { startOn } from "./start.ts";
 
 /** A disk that is open, while others are asked about it and ever after. */

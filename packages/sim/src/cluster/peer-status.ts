@@ -8,7 +8,7 @@ import type { Watermarks } from "@aether/node/member/watermarks";
 import { Violation } from "../checks/violation.ts";
 import type { Process } from "../world/world.ts";
 import type { Cluster } from "./cluster.ts";
-import { addressOf, clusterId, diskEnds, nameAt } from "./names.ts";
+import { addressOf, clusterId, diskEnds, nameAt } from "../world/names.ts";
 import type { Opened, Running, SimNode } from "./node.ts";
 
 const askMs = 700;

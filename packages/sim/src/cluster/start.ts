@@ -6,13 +6,13 @@ import type { Boot, LogStorage, NodeId, OpenVerdict, SnapshotStore } from "@aeth
 import type { EventStore, EventStoreOptions } from "@aether/store/types";
 import { presentBuild } from "../builds/build.ts";
 import type { Device } from "../disk/device.ts";
-import { leaderLink } from "../net/leader-link.ts";
+import { leaderLink } from "./leader-link.ts";
 import type { makeProcessClock } from "../world/process-clock.ts";
 import type { Process } from "../world/world.ts";
 import type { Cluster } from "./cluster.ts";
 import { startControllers } from "./controllers.ts";
 import { startRounds, checkRejoin } from "./peer-status.ts";
-import { clusterId } from "./names.ts";
+import { clusterId } from "../world/names.ts";
 import type { SimNode } from "./node.ts";
 import { observedLog, observedPorts, observedStore, openWholeSnapshots } from "./observed.ts";
 

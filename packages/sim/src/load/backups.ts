@@ -15,7 +15,7 @@ import { makePace, noPace } from "@aether/store/pace";
 import { hold } from "../checks/violation.ts";
 import { wantedFiles, type WantedFiles } from "../checks/restores.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { clusterId, clusterName, diskEnds } from "../cluster/names.ts";
+import { clusterId, clusterName, diskEnds } from "../world/names.ts";
 import type { Running, SimNode } from "../cluster/node.ts";
 import { Device } from "../disk/device.ts";
 import type { FolderDisk } from "../disk/folder-disk.ts";

@@ -5,7 +5,7 @@
 import { crc32 } from "node:zlib";
 import type { Envelope, NodeId, SnapshotStore } from "@aether/raft/types";
 import { type Build, presentBuild } from "../builds/build.ts";
-import { clusterId } from "../cluster/names.ts";
+import { clusterId } from "../world/names.ts";
 import { hold } from "../checks/violation.ts";
 import type { Stream } from "../world/stream.ts";
 import type { Process, World } from "../world/world.ts";

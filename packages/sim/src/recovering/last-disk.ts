@@ -1,7 +1,7 @@
 /**
  * The worst day: of one member's disk an image is taken when the faults are at their end, as a crash would leave it, and all other
  * disks are taken for gone. The run goes on; at its end the image is recovered as `aether cluster recover` does it, and judged by the
- * run's own record (checks/recovered.ts). Once in a while the recovery is killed at a write, and begun again from the image.
+ * run's own record (recovered-check.ts). Once in a while the recovery is killed at a write, and begun again from the image.
  */
 import type { SnapshotStore } from "@aether/raft/types";
 import { openEventStoreOn, type StateFolders } from "@aether/store/events/open";
@@ -9,9 +9,9 @@ import { decodeHard, hardKey } from "@aether/store/log/keys";
 import { type LogPorts, startLog } from "@aether/store/log/start";
 import { recoverDisk, type CopiedDisk, type Recovered, type RecoverWish, type Unusable } from "@aether/store/recover/recover";
 import { openSnapshotsOn } from "@aether/store/snapshots";
-import { checkRecovered, checkUnusable, type LeftDisk } from "../checks/recovered.ts";
+import { checkRecovered, checkUnusable, type LeftDisk } from "./recovered-check.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { clusterId } from "../cluster/names.ts";
+import { clusterId } from "../world/names.ts";
 import { Device } from "../disk/device.ts";
 import type { Disk } from "../disk/disk.ts";
 import { makeProcessClock } from "../world/process-clock.ts";

@@ -5,6 +5,7 @@ import { cpus, release } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { table } from "../page.ts";
+import { sumOf } from "../counts.ts";
 
 export const soakRecords = join(import.meta.dirname, "../../results/soak.json");
 
@@ -137,12 +138,6 @@ export function soakPage(records: readonly SoakRecord[]): string {
     table(["simulated", "count"], facts),
     table(["fault", "injected"], [...known, ...others].map(fault)),
   ].join("\n\n");
-}
-
-export function sumOf(of: Iterable<Readonly<Record<string, number>>>): Record<string, number> {
-  const total: Record<string, number> = {};
-  for (const one of of) for (const [name, value] of Object.entries(one)) total[name] = (total[name] ?? 0) + value;
-  return total;
 }
 
 /** Commit id of the checkout, with "+" when a package has been changed since; "unknown" without git. */

@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { RunReport } from "../simulation.ts";
 import type { RunOptions } from "../plan.ts";
-import { type BrokenRun, type SoakRecord, sumOf } from "./record.ts";
+import { type BrokenRun, type SoakRecord } from "./record.ts";
+import { sumOf } from "../counts.ts";
 
 export interface SoakOptions {
   readonly from: number;

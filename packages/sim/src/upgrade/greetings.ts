@@ -2,7 +2,7 @@
 import { theCluster } from "@aether/core/cluster/state";
 import { hold } from "../checks/violation.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { addressOf, clusterId } from "../cluster/names.ts";
+import { addressOf, clusterId } from "../world/names.ts";
 import type { Endpoint } from "../net/endpoint.ts";
 
 export class Greetings {

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { oldBuild, presentBuild } from "../builds/build.ts";
 import { simulate } from "../simulation.ts";
 import { commandFor } from "../shrink.ts";
-import { sumOf } from "../soak/record.ts";
+import { sumOf } from "../counts.ts";
 
 /** More are run by `npm run soak -- --mixed`. */
 const seeds = [1, 2, 3, 4, 5, 6, 7, 8];

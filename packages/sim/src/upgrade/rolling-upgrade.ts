@@ -7,7 +7,7 @@ import { sizeMax } from "@aether/core/kernel/grammar";
 import { settledLevel } from "@aether/node/member/levels";
 import { type Build, oldBuild, presentBuild } from "../builds/build.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { addressOf, clusterName } from "../cluster/names.ts";
+import { addressOf, clusterName } from "../world/names.ts";
 import { insist } from "../cluster/newcomers.ts";
 import type { Running, SimNode } from "../cluster/node.ts";
 import { gather } from "../cluster/peer-status.ts";

@@ -8,7 +8,7 @@ import { Folders } from "../git/folders.ts";
 import type { Oid } from "../git/object.ts";
 import { Repository } from "../git/repository.ts";
 import { Steps } from "../git/steps.ts";
-import { eventLoop } from "../events/timing.ts";
+import { eventLoop } from "../timing.ts";
 import { noPace, type Pace } from "../pace.ts";
 import type { StoreTiming } from "../types.ts";
 import { parseMessage } from "./changes.ts";

@@ -7,7 +7,7 @@
  */
 import type { Registry } from "@aether/core/kernel/registry";
 import { theCluster } from "@aether/core/cluster/state";
-import { eventLoop } from "../events/timing.ts";
+import { eventLoop } from "../timing.ts";
 import type { FolderTree } from "../folder-tree.ts";
 import { Folders } from "../git/folders.ts";
 import { BranchMoved, Repository } from "../git/repository.ts";

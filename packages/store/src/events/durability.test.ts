@@ -7,7 +7,7 @@ import { HandLog, OneMember, operator, picture, someLife } from "./testing/one-m
 import type { MemberOptions } from "./testing/one-member.ts";
 import { encodeEntry } from "./entry-codec.ts";
 import { sessionLimits } from "./sessions.ts";
-import { eventLoop } from "./timing.ts";
+import { eventLoop } from "../timing.ts";
 import { kindRange, openLevelState } from "./state-db.ts";
 import type { StateDb } from "./state-db.ts";
 import { openEventStore, openEventStoreOn, setAside } from "./open.ts";

@@ -33,7 +33,7 @@ import { Horizon } from "./horizon.ts";
 import { LogReader, pageEntriesMax, recordedEntry } from "./log-reader.ts";
 import { restoreSnapshot, snapshotRecords } from "./snapshot-stream.ts";
 import type { StateDisk } from "./state-disk.ts";
-import { eventLoop } from "./timing.ts";
+import { eventLoop } from "../timing.ts";
 import { Damaged } from "./value-codec.ts";
 import { Watches } from "./watches.ts";
 import type { WatchParts } from "./watches.ts";

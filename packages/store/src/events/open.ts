@@ -20,7 +20,7 @@ import type { StateDb } from "./state-db.ts";
 import { StateDisk } from "./state-disk.ts";
 import { loadState } from "./state-load.ts";
 import { emptyDisk, headOf } from "./state-meta.ts";
-import { eventLoop } from "./timing.ts";
+import { eventLoop } from "../timing.ts";
 import { Damaged } from "./value-codec.ts";
 
 /** Neither state, snapshot nor log together reach back far enough: this member has to be replaced. */

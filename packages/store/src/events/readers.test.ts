@@ -1,4 +1,4 @@
-import { encodeConfigChange } from "@aether/raft/config-change";
+import { encodeConfigChange } from "@aether/raft/core/config-change";
 import { Kind } from "@aether/raft/types";
 import { afterEach, describe, expect, it } from "vitest";
 import type { AuditRange, Compacted, EntriesPage } from "../types.ts";

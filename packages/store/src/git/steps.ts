@@ -1,5 +1,5 @@
 /** Long work in steps: each as short as others' work on the same event loop can bear, with a rest after it. */
-import { eventLoop } from "../events/timing.ts";
+import { eventLoop } from "../timing.ts";
 import type { Pace } from "../pace.ts";
 import type { StoreTiming } from "../types.ts";
 

@@ -1,5 +1,5 @@
 /** The entries that end an old cluster's log and begin the one that goes on from it. */
-import { applyConfigChange, encodeConfigChange } from "@aether/raft/config-change";
+import { applyConfigChange, encodeConfigChange } from "@aether/raft/core/config-change";
 import { invariant } from "@aether/raft/errors";
 import {
   type Change,

@@ -9,7 +9,7 @@ import { theCluster } from "@aether/core/cluster/state";
 import type { Identity } from "@aether/core/kernel/event";
 import type { Registry } from "@aether/core/kernel/registry";
 import type { NodeRow } from "@aether/core/node/state";
-import { applyConfigChange, decodeConfigChange } from "@aether/raft/config-change";
+import { applyConfigChange, decodeConfigChange } from "@aether/raft/core/config-change";
 import { logSlice } from "@aether/raft/core/slice";
 import { invariant } from "@aether/raft/errors";
 import {

@@ -4,7 +4,7 @@ import { type Command, isRejection } from "@aether/core/kernel/command";
 import type { Identity } from "@aether/core/kernel/event";
 import { registry } from "@aether/core/registry";
 import { clusterId, initialise, memberOf, operator, RulesBench } from "@aether/core/testing/rules-bench";
-import { applyConfigChange, decodeConfigChange, encodeConfigChange } from "@aether/raft/config-change";
+import { applyConfigChange, decodeConfigChange, encodeConfigChange } from "@aether/raft/core/config-change";
 import { logSlice } from "@aether/raft/core/slice";
 import { type ConfigChange, type Entry, Kind, type LogStorage, type Membership } from "@aether/raft/types";
 import { encodeEntry } from "@aether/store/events/entry-codec";
