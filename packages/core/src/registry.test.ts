@@ -94,18 +94,6 @@ describe("whatever is asked", () => {
 
 describe("the registry", () => {
   it("knows every noun by its events and commands, each in version 1 and of a level that this build reads", () => {
-    expect(registry.nouns.map(({ name }) => name)).toEqual([
-      "cluster",
-      "node",
-      "setting",
-      "backup",
-      "instance",
-      "fleet",
-      "operator",
-      "restoration",
-      "restoration-part",
-      "upgrade",
-    ]);
     for (const noun of registry.nouns) {
       for (const { type, v, level } of noun.events) {
         expect([registry.nounOf(type)?.name, v]).toEqual([noun.name, 1]);

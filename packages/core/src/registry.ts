@@ -11,15 +11,19 @@ import { restorationNouns } from "./restoration/restoration.ts";
 import { setting } from "./setting/setting.ts";
 import { upgrade } from "./upgrade/upgrade.ts";
 
-/** Those whose things go into backups. */
-const kept: readonly Noun[] = [cluster as Noun, node as Noun, setting as Noun];
+const nouns: readonly Noun[] = [
+  // One a line. A backup holds those that declare `backup`, in this order.
+  cluster,
+  node,
+  setting,
+  backup,
+  instance,
+  fleet,
+  operator,
+  upgrade,
+];
 
 export const registry: Registry = makeRegistry([
-  ...kept,
-  backup as Noun,
-  instance as Noun,
-  fleet as Noun,
-  operator as Noun,
-  ...restorationNouns(kept),
-  upgrade as Noun,
+  ...nouns,
+  ...restorationNouns(nouns.filter((noun) => noun.backup !== undefined)),
 ]);

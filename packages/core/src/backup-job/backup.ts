@@ -1,12 +1,12 @@
 /** The noun `backup`: one row, whose id is the cluster's name. It is in no backup itself: a restore must not undo what is known of backups. */
-import type { Noun } from "../kernel/noun.ts";
-import { backupCommands } from "./commands.ts";
+import { defineNoun } from "../kernel/noun.ts";
+import { backupRules } from "./decide.ts";
 import { backupEvents } from "./events.ts";
-import { evolveBackup, type BackupRow } from "./state.ts";
+import { evolveBackup } from "./state.ts";
 
-export const backup: Noun<BackupRow> = {
+export const backup = defineNoun({
   name: "backup",
   events: backupEvents,
-  commands: backupCommands,
+  commands: backupRules,
   evolve: evolveBackup,
-};
+});

@@ -1,16 +1,10 @@
 /** The rules of the backups' row: every request has one receipt, and what is known already is not said again. */
-import { reject, type Command, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
+import { reject, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
 import type { Identity } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
+import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import {
-  backupsOf,
-  type BackupFailure,
-  type BackupReceipt,
-  type DrillResult,
-  type PushFailure,
-  type PushReceipt,
-} from "./state.ts";
+import { backupsOf } from "./state.ts";
 
 const nothing: Decision = { events: [] };
 const nameOf = ({ role, name }: Identity): string => `${role}:${name}`;
@@ -21,14 +15,14 @@ function elsewhere(world: World, id: string): Rejection | null {
 }
 
 /** A person's request always counts, because what is being written may have begun before it; a member's only when none is open. */
-export function decideRequest(world: World, command: Command & { readonly cause: string }, { actor }: DecideContext): Decision {
+export function decideRequest(world: World, command: typeof commands.RequestBackup.Type, { actor }: DecideContext): Decision {
   const wrong = elsewhere(world, command.id);
   if (wrong !== null) return wrong;
   if (actor.role === "member" && backupsOf(world).open !== null) return nothing;
   return { events: [events.BackupRequested.of(command.id, { by: nameOf(actor), cause: command.cause })] };
 }
 
-export function decideRecord(world: World, command: Command & Omit<BackupReceipt, "index" | "at">): Decision {
+export function decideRecord(world: World, command: typeof commands.RecordBackup.Type): Decision {
   const wrong = elsewhere(world, command.id);
   if (wrong !== null) return wrong;
   const { id, commit, upTo, tookMs, bytes, things, changed, holders, note } = command;
@@ -40,7 +34,7 @@ export function decideRecord(world: World, command: Command & Omit<BackupReceipt
 }
 
 /** Nothing is asked for and the reason is known: nothing new. */
-export function decideFail(world: World, command: Command & Pick<BackupFailure, "why" | "hint">): Decision {
+export function decideFail(world: World, command: typeof commands.FailBackup.Type): Decision {
   const wrong = elsewhere(world, command.id);
   if (wrong !== null) return wrong;
   const { id, why, hint } = command;
@@ -49,7 +43,7 @@ export function decideFail(world: World, command: Command & Pick<BackupFailure, 
   return { events: [events.BackupFailed.of(id, { why, hint })] };
 }
 
-export function decidePushed(world: World, command: Command & Omit<PushReceipt, "index" | "at">): Decision {
+export function decidePushed(world: World, command: typeof commands.RecordPush.Type): Decision {
   const wrong = elsewhere(world, command.id);
   if (wrong !== null) return wrong;
   const { id, commit, remote, as = commit } = command;
@@ -61,7 +55,7 @@ export function decidePushed(world: World, command: Command & Omit<PushReceipt, 
   return { events: [event] };
 }
 
-export function decidePushFailed(world: World, command: Command & Omit<PushFailure, "index" | "at">): Decision {
+export function decidePushFailed(world: World, command: typeof commands.FailPush.Type): Decision {
   const wrong = elsewhere(world, command.id);
   if (wrong !== null) return wrong;
   const { id, commit, remote, why, hint } = command;
@@ -70,11 +64,18 @@ export function decidePushFailed(world: World, command: Command & Omit<PushFailu
   return { events: [events.BackupPushFailed.of(id, { commit, remote, why, hint })] };
 }
 
-type RecordDrill = Command & Omit<DrillResult, "index" | "at" | "by">;
-
-export function decideDrill(world: World, command: RecordDrill, { actor }: DecideContext): Decision {
+export function decideDrill(world: World, command: typeof commands.RecordDrill.Type, { actor }: DecideContext): Decision {
   const wrong = elsewhere(world, command.id);
   if (wrong !== null) return wrong;
   const { id, commit, sound, things, tookMs, why } = command;
   return { events: [events.BackupDrillRecorded.of(id, { commit, sound, things, tookMs, why, by: nameOf(actor) })] };
 }
+
+export const backupRules = [
+  commands.RequestBackup.decidedBy(decideRequest),
+  commands.RecordBackup.decidedBy(decideRecord),
+  commands.FailBackup.decidedBy(decideFail),
+  commands.RecordPush.decidedBy(decidePushed),
+  commands.FailPush.decidedBy(decidePushFailed),
+  commands.RecordDrill.decidedBy(decideDrill),
+];

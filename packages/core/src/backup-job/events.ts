@@ -1,7 +1,7 @@
 /** What happens to the cluster's backups: asked for, written or not, pushed or not, proved by a drill. */
 import * as Schema from "effect/Schema";
-import { defineEvent } from "../kernel/define.ts";
-import { hex, Index, NodeName, text } from "../kernel/fields.ts";
+import { defineEvent, type EventOf } from "../kernel/define.ts";
+import { hex, Index, NodeName, diagnostic, text } from "../kernel/fields.ts";
 
 /** A commit's name in the backups' repository. */
 export const CommitId = hex(40, 40);
@@ -30,21 +30,26 @@ export const recorded = {
   /** Nodes whose disks hold the commit, as far as was waited for. */
   holders: Schema.Array(NodeName).check(Schema.isMaxLength(holdersMax, { expected: `at most ${holdersMax} nodes` })),
   /** What was not as it should be though the backup was written; "" when nothing. */
-  note: text(whyCharsMax),
+  note: diagnostic(whyCharsMax),
 } as const;
 /** The receipt of everything asked for up to `upTo`. */
 export const BackupRecorded = defineEvent({ type: "BackupRecorded", v: 1, level: 1, fields: recorded });
 
-export const failed = { why: text(whyCharsMax), hint: text(whyCharsMax) } as const;
+export const failed = { why: diagnostic(whyCharsMax), hint: diagnostic(whyCharsMax) } as const;
 /** What was asked for was tried and not done. It is tried again, as a request of its own. */
 export const BackupFailed = defineEvent({ type: "BackupFailed", v: 1, level: 1, fields: failed });
 
-export const pushed = { commit: CommitId, remote: text(1_024) } as const;
+export const pushed = { commit: CommitId, remote: diagnostic(1_024) } as const;
 export const BackupPushed = defineEvent({ type: "BackupPushed", v: 1, level: 1, fields: pushed });
 /** The same where the remote lacks what our history was cut from: there the commit has other ancestors, and so another name, `as`. */
 export const BackupPushedAs = defineEvent({ type: "BackupPushedAs", v: 1, level: 2, fields: { ...pushed, as: CommitId } });
 
-export const pushFailed = { commit: CommitId, remote: text(1_024), why: text(whyCharsMax), hint: text(whyCharsMax) } as const;
+export const pushFailed = {
+  commit: CommitId,
+  remote: diagnostic(1_024),
+  why: diagnostic(whyCharsMax),
+  hint: diagnostic(whyCharsMax),
+} as const;
 /** Recorded once for each new reason; it is tried on. */
 export const BackupPushFailed = defineEvent({ type: "BackupPushFailed", v: 1, level: 1, fields: pushFailed });
 
@@ -55,7 +60,7 @@ export const drill = {
   things: Index,
   tookMs: Index,
   /** What was found; "" when all is as it should be. */
-  why: text(whyCharsMax),
+  why: diagnostic(whyCharsMax),
 } as const;
 export const BackupDrillRecorded = defineEvent({
   type: "BackupDrillRecorded",
@@ -73,3 +78,4 @@ export const backupEvents = [
   BackupPushFailed,
   BackupDrillRecorded,
 ];
+export type BackupEvent = EventOf<(typeof backupEvents)[number]>;

@@ -1,6 +1,7 @@
 /** The cluster's backups as one row, whose id is the cluster's name: what is asked for, and how it went. */
-import type { DomainEvent, EventContext } from "../kernel/event.ts";
+import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
+import type { BackupEvent } from "./events.ts";
 
 interface Entry {
   /** Of the entry that recorded it. */
@@ -78,28 +79,27 @@ export function backupsOf(world: World): BackupRow {
 }
 
 /** Throws on an event that is not of this noun. */
-export function evolveBackup(before: BackupRow | undefined, event: DomainEvent, { index, at }: EventContext): BackupRow {
+export function evolveBackup(before: BackupRow | undefined, event: BackupEvent, { index, at }: EventContext): BackupRow {
   const row = before ?? empty;
-  const { type: _type, v: _v, id: _id, ...fields } = event;
-  const happened = { ...fields, index, at };
+  const happened = <E extends BackupEvent>({ type: _type, v: _v, id: _id, ...fields }: E) => ({ ...fields, index, at });
   switch (event.type) {
     case "BackupRequested":
-      return { ...row, open: happened as unknown as BackupRequest };
+      return { ...row, open: happened(event) };
     case "BackupRecorded": {
-      const last = happened as unknown as BackupReceipt;
+      const last = happened(event);
       const open = row.open !== null && row.open.index > last.upTo ? row.open : null;
       return { ...row, open, last, failed: null };
     }
     case "BackupFailed":
-      return { ...row, open: null, failed: { ...(happened as unknown as BackupFailure), request: row.open?.index ?? 0 } };
+      return { ...row, open: null, failed: { ...happened(event), request: row.open?.index ?? 0 } };
     case "BackupPushed":
     case "BackupPushedAs":
-      return { ...row, pushed: happened as unknown as PushReceipt, pushFailed: null };
+      return { ...row, pushed: happened(event), pushFailed: null };
     case "BackupPushFailed":
-      return { ...row, pushFailed: happened as unknown as PushFailure };
+      return { ...row, pushFailed: happened(event) };
     case "BackupDrillRecorded":
-      return { ...row, drill: happened as unknown as DrillResult };
+      return { ...row, drill: happened(event) };
     default:
-      throw new Error(`backup has no event ${event.type}`);
+      throw foreignEvent("backup", event);
   }
 }

@@ -1,14 +1,14 @@
 /** The noun `cluster`; the id is the cluster's name. */
-import type { Noun } from "../kernel/noun.ts";
-import { clusterCommands } from "./commands.ts";
+import { defineNoun } from "../kernel/noun.ts";
+import { clusterRules } from "./decide.ts";
 import { clusterEvents } from "./events.ts";
 import { clusterRowOf, observedOfCluster, restoreCluster } from "./restore.ts";
-import { evolveCluster, type ClusterRow } from "./state.ts";
+import { evolveCluster } from "./state.ts";
 
-export const cluster: Noun<ClusterRow> = {
+export const cluster = defineNoun({
   name: "cluster",
   events: clusterEvents,
-  commands: clusterCommands,
+  commands: clusterRules,
   evolve: evolveCluster,
   backup: {
     folder: "cluster",
@@ -19,4 +19,4 @@ export const cluster: Noun<ClusterRow> = {
     row: clusterRowOf,
     restore: restoreCluster,
   },
-};
+});

@@ -4,15 +4,14 @@ import { cloudSettingsOf } from "../config/cloud-settings.ts";
 import { memberSettingsOf } from "../config/member-settings.ts";
 import type { InstanceRow } from "../instance/state.ts";
 import { mayLive } from "../instance/transitions.ts";
-import { reject, type Command, type Decision } from "../kernel/command.ts";
+import { reject, type Decision } from "../kernel/command.ts";
 import { isCloud } from "../kernel/grammar.ts";
 import type { World } from "../kernel/world.ts";
+import type { ConfigureCluster } from "./commands.ts";
 import { ClusterConfigured } from "./events.ts";
 import type { ClusterRow } from "./state.ts";
 
-type Configure = Command & { readonly configuration: unknown; readonly replaces: number };
-
-export function decideConfigure(world: World, { id, configuration, replaces }: Configure): Decision {
+export function decideConfigure(world: World, { id, configuration, replaces }: typeof ConfigureCluster.Type): Decision {
   const row = world.get<ClusterRow>("cluster", id)?.row;
   if (row === undefined)
     return reject("not_found", `there is no cluster ${id} here`, "aether cluster bootstrap --config FILE initialises it");

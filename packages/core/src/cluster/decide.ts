@@ -1,7 +1,6 @@
 /** The rules of the cluster row: it is made once, grows by intent, and remembers what its members report. */
-import { reject, type Command, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
+import { reject, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
 import type { DomainEvent, Identity } from "../kernel/event.ts";
-import type { Provider } from "../kernel/grammar.ts";
 import type { World } from "../kernel/world.ts";
 import { NodeExpected, NodeJoined } from "../node/events.ts";
 import { InstanceRetried } from "../instance/events.ts";
@@ -10,9 +9,13 @@ import type { NodeRow } from "../node/state.ts";
 import { dutyWord } from "../node/transitions.ts";
 import { SettingChanged } from "../setting/events.ts";
 import { thresholds } from "../setting/thresholds.ts";
+import { upgradeOf } from "../upgrade/state.ts";
+import * as commands from "./commands.ts";
+import { decideConfigure } from "./configure.ts";
 import * as events from "./events.ts";
 import { featureLevel } from "./feature-level.ts";
-import { theCluster, type Checkpoint, type ClusterRow, type Leader, type Refusal } from "./state.ts";
+import { theCluster, type ClusterRow } from "./state.ts";
+import { decideTimesAhead } from "./times-ahead.ts";
 
 /** Rows of nodes, those that have left included. */
 export const nodesMax = 1_000;
@@ -22,21 +25,9 @@ const noCluster = (name: string): Rejection =>
   reject("not_found", `there is no cluster ${name} here`, "aether cluster bootstrap --config FILE initialises it");
 const rowOf = (world: World, name: string): ClusterRow | undefined => world.get<ClusterRow>("cluster", name)?.row;
 
-export interface FirstMember {
-  readonly name: string;
-  readonly member: number;
-  readonly address: string;
-}
+export type FirstMember = (typeof commands.InitialiseCluster.Type)["members"][number];
 
-type Initialise = Command & {
-  readonly clusterId: string;
-  readonly size: number;
-  readonly provider: Provider;
-  readonly configuration: unknown;
-  readonly members: readonly FirstMember[];
-};
-
-export function decideInitialise(world: World, command: Initialise): Decision {
+export function decideInitialise(world: World, command: typeof commands.InitialiseCluster.Type): Decision {
   const { id, clusterId, size, provider, configuration, members } = command;
   const there = theCluster(world);
   if (there !== undefined) {
@@ -69,7 +60,7 @@ function memberFault(size: number, members: readonly FirstMember[]): string | nu
   return null;
 }
 
-export function decideReady(world: World, { id }: Command): Decision {
+export function decideReady(world: World, { id }: typeof commands.MarkClusterReady.Type): Decision {
   const row = rowOf(world, id);
   if (row === undefined) return noCluster(id);
   if (row.state === "ready") return nothing;
@@ -98,7 +89,7 @@ function retried(world: World, names: readonly string[], { role, name }: Identit
   return waiting.map((node) => InstanceRetried.of(node, { by: `${role}:${name}` }));
 }
 
-export function decideScale(world: World, command: Command & { readonly size: number }, { actor }: DecideContext): Decision {
+export function decideScale(world: World, command: typeof commands.ScaleCluster.Type, { actor }: DecideContext): Decision {
   const { id, size } = command;
   const row = rowOf(world, id);
   if (row === undefined) return noCluster(id);
@@ -140,7 +131,7 @@ function freshNames(all: readonly NodeRow[], count: number): readonly string[] {
   return names;
 }
 
-export function decideRefusals(world: World, command: Command & { readonly refusals: readonly Refusal[] }): Decision {
+export function decideRefusals(world: World, command: typeof commands.RecordRefusals.Type): Decision {
   if (rowOf(world, command.id) === undefined) return noCluster(command.id);
   const { id, refusals } = command;
   return {
@@ -148,9 +139,7 @@ export function decideRefusals(world: World, command: Command & { readonly refus
   };
 }
 
-type RecordCheckpoint = Command & Omit<Checkpoint, "index"> & { readonly certificate: string; readonly signature: string };
-
-export function decideCheckpoint(world: World, command: RecordCheckpoint, context: DecideContext): Decision {
+export function decideCheckpoint(world: World, command: typeof commands.RecordCheckpoint.Type, context: DecideContext): Decision {
   const row = rowOf(world, command.id);
   if (row === undefined) return noCluster(command.id);
   const { id, upTo, chain, state, signer, certificate, signature } = command;
@@ -166,7 +155,7 @@ export function decideCheckpoint(world: World, command: RecordCheckpoint, contex
 const notYours = (what: string, name: string, context: DecideContext): Rejection =>
   reject("forbidden", `${context.actor.name} cannot ${what} for ${name}`, "a member speaks for itself only");
 
-export function decideLeader(world: World, command: Command & Leader, context: DecideContext): Decision {
+export function decideLeader(world: World, command: typeof commands.RecordLeader.Type, context: DecideContext): Decision {
   const row = rowOf(world, command.id);
   if (row === undefined) return noCluster(command.id);
   const { id, node, member, term } = command;
@@ -185,3 +174,31 @@ export function decideLeader(world: World, command: Command & Leader, context: D
 
 // Version 0.1.0 exported these from here.
 export { featureLevel } from "./feature-level.ts";
+
+/** Levels only rise: what was written of a higher one stays in the log. */
+export function decideRaise(world: World, { id, level }: typeof commands.RaiseFeatureLevel.Type): Decision {
+  const row = rowOf(world, id);
+  if (row === undefined) return noCluster(id);
+  if (level <= row.featureLevel) return { events: [] };
+  // It may be on its way to a release that reads less.
+  if (upgradeOf(world, id)?.state === "running")
+    return reject("conflict", "an upgrade is running", "finish it: aether cluster upgrade");
+  if (level <= featureLevel) return { events: [events.FeatureLevelRaised.of(id, { from: row.featureLevel, level })] };
+  return reject(
+    "invalid",
+    `feature level ${level} is not known here; this build reads up to ${featureLevel}`,
+    "upgrade this member first",
+  );
+}
+
+export const clusterRules = [
+  commands.InitialiseCluster.decidedBy(decideInitialise),
+  commands.MarkClusterReady.decidedBy(decideReady),
+  commands.ConfigureCluster.decidedBy(decideConfigure),
+  commands.ScaleCluster.decidedBy(decideScale),
+  commands.RecordRefusals.decidedBy(decideRefusals),
+  commands.RecordCheckpoint.decidedBy(decideCheckpoint),
+  commands.RaiseFeatureLevel.decidedBy(decideRaise),
+  commands.RecordLeader.decidedBy(decideLeader),
+  commands.RecordLogTimeAhead.decidedBy(decideTimesAhead),
+];

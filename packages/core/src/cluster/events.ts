@@ -1,5 +1,5 @@
 /** What happens to the cluster as a whole. */
-import { defineEvent } from "../kernel/define.ts";
+import { defineEvent, type EventOf } from "../kernel/define.ts";
 import { ClusterId, hex, Index, Json, MemberId, NodeName, ProviderName, Size, text } from "../kernel/fields.ts";
 
 /** The cluster exists. `nextMember` is the first number that no first voter has. */
@@ -96,3 +96,4 @@ export const clusterEvents = [
   ClusterConfigured,
   LogTimeAhead,
 ];
+export type ClusterEvent = EventOf<(typeof clusterEvents)[number]>;

@@ -1,7 +1,8 @@
 /** The cluster itself: one row, whose id is its name. */
-import type { DomainEvent, EventContext } from "../kernel/event.ts";
+import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Provider } from "../kernel/grammar.ts";
 import type { Stored, World } from "../kernel/world.ts";
+import type { ClusterEvent, ClusterInitialised, ClusterRecovered } from "./events.ts";
 
 export interface Refusal {
   /** What was refused and why, e.g. "connect: no certificate". */
@@ -91,7 +92,7 @@ export function theCluster(world: World): Stored<ClusterRow> | undefined {
 }
 
 /** Throws on an event that cannot happen to the row: decide must not have made it. */
-export function evolveCluster(row: ClusterRow | undefined, event: DomainEvent, context: EventContext): ClusterRow {
+export function evolveCluster(row: ClusterRow | undefined, event: ClusterEvent, context: EventContext): ClusterRow {
   if (event.type === "ClusterInitialised") {
     if (row !== undefined) throw new Error(`cluster ${event.id} is initialised twice`);
     return initialised(event);
@@ -99,50 +100,50 @@ export function evolveCluster(row: ClusterRow | undefined, event: DomainEvent, c
   if (row === undefined) throw new Error(`${event.type} of cluster ${event.id}, which does not exist`);
   switch (event.type) {
     case "ArtifactRootCreated":
-      return { ...row, artifacts: { root: event["root"] as string } };
+      return { ...row, artifacts: { root: event.root } };
     case "ClusterReady":
       return { ...row, state: "ready" };
     case "ClusterScaled":
-      return { ...row, size: event["size"] as number, nextMember: event["nextMember"] as number };
+      return { ...row, size: event.size, nextMember: event.nextMember };
     case "MemberMinted":
-      return { ...row, nextMember: (event["member"] as number) + 1 };
+      return { ...row, nextMember: event.member + 1 };
     case "AccessRefused": {
-      const { what, identity, address, count } = event as unknown as Refusal;
+      const { what, identity, address, count } = event;
       return { ...row, refusals: { total: row.refusals.total + count, last: { what, identity, address, count } } };
     }
     case "CheckpointRecorded": {
-      const { upTo, chain, state, signer } = event as unknown as Checkpoint;
+      const { upTo, chain, state, signer } = event;
       return { ...row, checkpoint: { upTo, chain, state, signer, index: context.index } };
     }
     case "LeaderElected": {
-      const { node, member, term } = event as unknown as Leader;
+      const { node, member, term } = event;
       return { ...row, leader: { node, member, term } };
     }
     case "ClusterConfigured":
-      return { ...row, configuration: event["configuration"], configurationIndex: context.index };
+      return { ...row, configuration: event.configuration, configurationIndex: context.index };
     case "LogTimeAhead": {
-      const one = { clock: event["clock"] as number, log: context.at };
+      const one = { clock: event.clock, log: context.at };
       return { ...row, timesAhead: [...(row.timesAhead ?? []), one].slice(-aheadMax) };
     }
     case "FeatureLevelRaised":
-      return { ...row, featureLevel: event["level"] as number };
+      return { ...row, featureLevel: event.level };
     case "ClusterRecovered":
       return recovered(row, event);
     default:
-      throw new Error(`cluster has no event ${event.type}`);
+      throw foreignEvent("cluster", event);
   }
 }
 
-const initialised = (event: DomainEvent): ClusterRow => ({
-  clusterId: event["clusterId"] as string,
+const initialised = (event: typeof ClusterInitialised.Type): ClusterRow => ({
+  clusterId: event.clusterId,
   name: event.id,
-  size: event["size"] as number,
-  provider: event["provider"] as Provider,
-  featureLevel: event["featureLevel"] as number,
-  nextMember: event["nextMember"] as number,
+  size: event.size,
+  provider: event.provider,
+  featureLevel: event.featureLevel,
+  nextMember: event.nextMember,
   state: "forming",
   artifacts: null,
-  configuration: event["configuration"],
+  configuration: event.configuration,
   refusals: { total: 0, last: null },
   checkpoint: null,
   leader: null,
@@ -152,9 +153,8 @@ const initialised = (event: DomainEvent): ClusterRow => ({
  * Nobody leads it yet, it has the one member that it goes on with, and what else was wanted of it stays. That member may be on another computer:
  * it goes by its own file until the cluster is configured again.
  */
-function recovered(row: ClusterRow, event: DomainEvent): ClusterRow {
-  const { from, oldClusterId, clusterId, member, upTo, chain } = event as unknown as Record<"upTo" | "member", number> &
-    Record<"from" | "oldClusterId" | "clusterId" | "chain", string>;
+function recovered(row: ClusterRow, event: typeof ClusterRecovered.Type): ClusterRow {
+  const { from, oldClusterId, clusterId, member, upTo, chain } = event;
   const recovery = { clusterId: oldClusterId, node: from, upTo, chain };
   const recoveries = [...(row.recoveries ?? []), recovery].slice(-recoveriesMax);
   const { configurationIndex: _index, ...kept } = row;

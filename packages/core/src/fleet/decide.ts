@@ -1,9 +1,9 @@
 /** The rules of the fleet's row: what is known is not said again, and a receipt is for the newest intent. */
-import { reject, type Command, type Decision, type Rejection } from "../kernel/command.ts";
+import { reject, type Decision, type Rejection } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
+import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import type { Area } from "./events.ts";
-import { fleetOf, type Target, type Trouble } from "./state.ts";
+import { fleetOf } from "./state.ts";
 
 const nothing: Decision = { events: [] };
 
@@ -13,7 +13,7 @@ function elsewhere(world: World, id: string): Rejection | null {
 }
 
 /** The vendor's name of a request is another each time: it alone makes no new trouble. */
-export function decideTrouble(world: World, command: Command & Omit<Trouble, "index" | "at">): Decision {
+export function decideTrouble(world: World, command: typeof commands.RaiseInstanceCondition.Type): Decision {
   const wrong = elsewhere(world, command.id);
   if (wrong !== null) return wrong;
   const { id, area, tag, code, requestId, message } = command;
@@ -22,16 +22,14 @@ export function decideTrouble(world: World, command: Command & Omit<Trouble, "in
   return { events: [events.FleetTroubled.of(id, { area, tag, code, requestId, message })] };
 }
 
-export function decideMend(world: World, { id, area }: Command & { readonly area: Area }): Decision {
+export function decideMend(world: World, { id, area }: typeof commands.ResolveInstanceCondition.Type): Decision {
   const wrong = elsewhere(world, id);
   if (wrong !== null) return wrong;
   if (!fleetOf(world).troubles.some((one) => one.area === area)) return nothing;
   return { events: [events.FleetMended.of(id, { area })] };
 }
 
-type WantTargets = Command & { readonly balancer: string; readonly targets: readonly Target[] };
-
-export function decideTargets(world: World, { id, balancer, targets }: WantTargets): Decision {
+export function decideTargets(world: World, { id, balancer, targets }: typeof commands.WantTargets.Type): Decision {
   const wrong = elsewhere(world, id);
   if (wrong !== null) return wrong;
   const sorted = targets.toSorted((a, b) => (a.node < b.node ? -1 : 1)).map(({ node, instance }) => ({ node, instance }));
@@ -41,9 +39,7 @@ export function decideTargets(world: World, { id, balancer, targets }: WantTarge
   return { events: [events.TargetsWanted.of(id, { balancer, targets: sorted })] };
 }
 
-type RecordTargets = Command & { readonly request: number; readonly added: number; readonly removed: number };
-
-export function decideRecordTargets(world: World, { id, request, added, removed }: RecordTargets): Decision {
+export function decideRecordTargets(world: World, { id, request, added, removed }: typeof commands.RecordTargets.Type): Decision {
   const wrong = elsewhere(world, id);
   if (wrong !== null) return wrong;
   const now = fleetOf(world).targets;
@@ -55,3 +51,10 @@ export function decideRecordTargets(world: World, { id, request, added, removed 
     );
   return now.done === null ? { events: [events.TargetsReconciled.of(id, { request, added, removed })] } : nothing;
 }
+
+export const fleetRules = [
+  commands.RaiseInstanceCondition.decidedBy(decideTrouble),
+  commands.ResolveInstanceCondition.decidedBy(decideMend),
+  commands.WantTargets.decidedBy(decideTargets),
+  commands.RecordTargets.decidedBy(decideRecordTargets),
+];

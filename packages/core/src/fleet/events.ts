@@ -1,7 +1,7 @@
 /** What happens to the machines of a cluster as a whole: what stands in the leader's way, and who is behind the load balancer. */
 import * as Schema from "effect/Schema";
-import { defineEvent } from "../kernel/define.ts";
-import { Index, NodeName, text } from "../kernel/fields.ts";
+import { defineEvent, type EventOf } from "../kernel/define.ts";
+import { Index, NodeName, diagnostic, text } from "../kernel/fields.ts";
 import { sizeMax } from "../kernel/grammar.ts";
 
 export const areas = ["credentials", "instances", "load_balancer"] as const;
@@ -11,11 +11,11 @@ export const FleetArea = Schema.Literals(areas).annotate({ expected: `one of ${a
 export const troubled = {
   area: FleetArea,
   /** Of the CloudError; "Credentials" where there is none to ask with. */
-  tag: text(32),
-  code: text(256),
-  requestId: text(256),
+  tag: diagnostic(32),
+  code: diagnostic(256),
+  requestId: diagnostic(256),
   /** Redacted before it came here. */
-  message: text(1_024),
+  message: diagnostic(1_024),
 } as const;
 /** Recorded once for each new reason; what can be tried again is. */
 export const FleetTroubled = defineEvent({ type: "FleetTroubled", v: 1, level: 1, fields: troubled });
@@ -31,3 +31,4 @@ export const reconciled = { request: Index, added: Index, removed: Index } as co
 export const TargetsReconciled = defineEvent({ type: "TargetsReconciled", v: 1, level: 1, fields: reconciled });
 
 export const fleetEvents = [FleetTroubled, FleetMended, TargetsWanted, TargetsReconciled];
+export type FleetEvent = EventOf<(typeof fleetEvents)[number]>;

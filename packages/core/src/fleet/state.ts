@@ -1,7 +1,7 @@
 /** The machines of a cluster as a whole, one row, whose id is the cluster's name. */
-import type { DomainEvent, EventContext } from "../kernel/event.ts";
+import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
-import type { Area } from "./events.ts";
+import type { Area, FleetEvent } from "./events.ts";
 
 export interface Trouble {
   readonly area: Area;
@@ -45,26 +45,26 @@ export function fleetOf(world: World): FleetRow {
 }
 
 /** Throws on an event that is not of this noun. */
-export function evolveFleet(before: FleetRow | undefined, event: DomainEvent, { index, at }: EventContext): FleetRow {
+export function evolveFleet(before: FleetRow | undefined, event: FleetEvent, { index, at }: EventContext): FleetRow {
   const row = before ?? empty;
   switch (event.type) {
     case "FleetTroubled": {
-      const { area, tag, code, requestId, message } = event as unknown as Trouble;
+      const { area, tag, code, requestId, message } = event;
       const others = row.troubles.filter((one) => one.area !== area);
       return { ...row, troubles: [...others, { area, tag, code, requestId, message, index, at }] };
     }
     case "FleetMended":
-      return { ...row, troubles: row.troubles.filter((one) => one.area !== event["area"]) };
+      return { ...row, troubles: row.troubles.filter((one) => one.area !== event.area) };
     case "TargetsWanted": {
-      const { balancer, targets } = event as unknown as Targets;
+      const { balancer, targets } = event;
       return { ...row, targets: { balancer, targets, index, at, done: null } };
     }
     case "TargetsReconciled": {
       if (row.targets === null) throw new Error(`${event.type} of ${event.id}, which has no targets`);
-      const { added, removed } = event as unknown as { readonly added: number; readonly removed: number };
+      const { added, removed } = event;
       return { ...row, targets: { ...row.targets, done: { added, removed, at } } };
     }
     default:
-      throw new Error(`fleet has no event ${event.type}`);
+      throw foreignEvent("fleet", event);
   }
 }

@@ -1,10 +1,11 @@
 /** The rules of machines: one at most for a node, each step said once, and what an older leader says of an older attempt is stale. */
 import { theCluster } from "../cluster/state.ts";
-import { reject, type Command, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
+import { reject, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import { isCloud, type Provider } from "../kernel/grammar.ts";
 import type { World } from "../kernel/world.ts";
 import { hasJoined, type NodeRow } from "../node/state.ts";
+import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { waits, type InstanceRow } from "./state.ts";
 import { mayLive, stateAfter, type InstanceState } from "./transitions.ts";
@@ -13,10 +14,8 @@ const nothing: Decision = { events: [] };
 const rowOf = (world: World, node: string): InstanceRow | undefined => world.get<InstanceRow>("instance", node)?.row;
 const nodeOf = (world: World, node: string): NodeRow | undefined => world.get<NodeRow>("node", node)?.row;
 
-type Attempt = Command & { readonly attempt: number };
-
 /** The row of this attempt, or the refusal that there is none or another. */
-function current(world: World, { id, attempt }: Attempt): InstanceRow | Rejection {
+function current(world: World, { id, attempt }: { readonly id: string; readonly attempt: number }): InstanceRow | Rejection {
   const row = rowOf(world, id);
   if (row === undefined) return reject("not_found", `node ${id} has no machine`, "aether node list shows those there are");
   if (row.attempt === attempt) return row;
@@ -47,9 +46,7 @@ function cloudOf(world: World, node: string): Exclude<Provider, "local"> | Rejec
   );
 }
 
-type Want = Attempt & Pick<InstanceRow, "zone" | "size" | "spec" | "why">;
-
-export function decideWant(world: World, command: Want): Decision {
+export function decideWant(world: World, command: typeof commands.WantInstance.Type): Decision {
   const { id, attempt, zone, size, spec, why } = command;
   const provider = cloudOf(world, id);
   if (typeof provider !== "string") return provider;
@@ -71,9 +68,7 @@ function taken(row: InstanceRow | undefined, attempt: number): string | null {
   return attempt === row.attempt + 1 ? null : `node ${row.node} is at attempt ${row.attempt}: ${attempt} is not the next`;
 }
 
-type Adopt = Attempt & { readonly zone: string; readonly size: string; readonly instance: string; readonly address: string };
-
-export function decideAdopt(world: World, command: Adopt): Decision {
+export function decideAdopt(world: World, command: typeof commands.AdoptInstance.Type): Decision {
   const { id, attempt, zone, size, instance, address } = command;
   const provider = cloudOf(world, id);
   if (typeof provider !== "string") return provider;
@@ -86,14 +81,8 @@ export function decideAdopt(world: World, command: Adopt): Decision {
   return { events: [events.InstanceAdopted.of(id, { attempt, zone, size, instance, address, provider })] };
 }
 
-type Record = Attempt & {
-  readonly step: "accepted" | "running" | "enrolled";
-  readonly instance: string;
-  readonly address?: string | undefined;
-};
-
 /** `accepted` names it, `running` says where it is. A step that was said already changes nothing. */
-export function decideRecord(world: World, command: Record): Decision {
+export function decideRecord(world: World, command: typeof commands.RecordInstance.Type): Decision {
   const { id, attempt, instance, address } = command;
   const row = current(world, command);
   if ("rejected" in row) return row;
@@ -110,16 +99,7 @@ export function decideRecord(world: World, command: Record): Decision {
   }
 }
 
-interface Refused {
-  readonly tag: string;
-  readonly code: string;
-  readonly requestId: string;
-  readonly message: string;
-  readonly elsewhere?: true | undefined;
-}
-type Refuse = Attempt & Refused;
-
-export function decideRefuse(world: World, command: Refuse): Decision {
+export function decideRefuse(world: World, command: typeof commands.RefuseInstance.Type): Decision {
   const row = current(world, command);
   if ("rejected" in row) return row;
   const { id, attempt, tag, code, requestId, message } = command;
@@ -128,26 +108,26 @@ export function decideRefuse(world: World, command: Refuse): Decision {
 }
 
 /** Nothing waits: nothing changes. */
-export function decideRetry(world: World, { id }: Command, { actor }: DecideContext): Decision {
+export function decideRetry(world: World, { id }: typeof commands.RetryInstance.Type, { actor }: DecideContext): Decision {
   const row = rowOf(world, id);
   if (row === undefined) return reject("not_found", `node ${id} has no machine`, "aether node list shows those there are");
   return waits(row) ? step(row, events.InstanceRetried.of(id, { by: `${actor.role}:${actor.name}` })) : nothing;
 }
 
-export function decideStop(world: World, command: Attempt & { readonly why: string }): Decision {
+export function decideStop(world: World, command: typeof commands.StopInstance.Type): Decision {
   const row = current(world, command);
   if ("rejected" in row) return row;
   const { id, attempt, why } = command;
   return step(row, events.InstanceStopWanted.of(id, { attempt, why }), ["stopping", "stopped"]);
 }
 
-export function decideStopped(world: World, command: Attempt): Decision {
+export function decideStopped(world: World, command: typeof commands.RecordStopped.Type): Decision {
   const row = current(world, command);
   if ("rejected" in row) return row;
   return step(row, events.InstanceStopped.of(command.id, { attempt: command.attempt }), ["stopped"]);
 }
 
-export function decideRemove(world: World, command: Attempt & { readonly instance: string; readonly why: string }): Decision {
+export function decideRemove(world: World, command: typeof commands.RemoveInstance.Type): Decision {
   const row = current(world, command);
   if ("rejected" in row) return row;
   const { id, attempt, instance, why } = command;
@@ -156,7 +136,7 @@ export function decideRemove(world: World, command: Attempt & { readonly instanc
   return step(row, events.InstanceRemovalWanted.of(id, { attempt, instance, why }), ["removing"]);
 }
 
-export function decideGone(world: World, command: Attempt & { readonly how: string }): Decision {
+export function decideGone(world: World, command: typeof commands.RecordGone.Type): Decision {
   const row = current(world, command);
   if ("rejected" in row) return row;
   const { id, attempt, how } = command;
@@ -164,3 +144,15 @@ export function decideGone(world: World, command: Attempt & { readonly how: stri
   const fruitless = node === undefined || node.left || hasJoined(node) ? 0 : row.fruitless + 1;
   return step(row, events.InstanceGone.of(id, { attempt, how, fruitless }), ["gone"]);
 }
+
+export const instanceRules = [
+  commands.WantInstance.decidedBy(decideWant),
+  commands.AdoptInstance.decidedBy(decideAdopt),
+  commands.RecordInstance.decidedBy(decideRecord),
+  commands.RefuseInstance.decidedBy(decideRefuse),
+  commands.RetryInstance.decidedBy(decideRetry),
+  commands.StopInstance.decidedBy(decideStop),
+  commands.RecordStopped.decidedBy(decideStopped),
+  commands.RemoveInstance.decidedBy(decideRemove),
+  commands.RecordGone.decidedBy(decideGone),
+];

@@ -1,14 +1,14 @@
 /** What happens to the machines of nodes. `attempt` counts those that were ever wanted for a node of this name; it only grows. */
 import * as Schema from "effect/Schema";
-import { defineEvent } from "../kernel/define.ts";
-import { Address, between, ProviderName, text } from "../kernel/fields.ts";
+import { defineEvent, type EventOf } from "../kernel/define.ts";
+import { Address, between, ProviderName, diagnostic, text } from "../kernel/fields.ts";
 
 export const attemptMax = 1_000_000;
 const attempt = between(1, attemptMax);
 const place = { zone: text(64), size: text(64) } as const;
 /** The vendor's own name of it. */
 const instance = text(512);
-const why = text(512);
+const why = diagnostic(512);
 
 export const wanted = {
   attempt,
@@ -44,12 +44,12 @@ export const InstanceEnrolled = defineEvent({ type: "InstanceEnrolled", v: 1, le
 export const refused = {
   attempt,
   /** Of the CloudError: Capacity, Quota, Auth, … */
-  tag: text(32),
+  tag: diagnostic(32),
   /** The vendor's own word, and its name of the request; "" where there is none. */
-  code: text(256),
-  requestId: text(256),
+  code: diagnostic(256),
+  requestId: diagnostic(256),
   /** Redacted before it came here. */
-  message: text(1_024),
+  message: diagnostic(1_024),
   /** A limit that may be of this zone or size alone: another place is tried next. */
   elsewhere: Schema.optionalKey(Schema.Literal(true)),
 } as const;
@@ -77,7 +77,7 @@ export const InstanceGone = defineEvent({
   type: "InstanceGone",
   v: 1,
   level: 1,
-  fields: { attempt, how: text(512), fruitless: between(0, attemptMax) },
+  fields: { attempt, how: diagnostic(512), fruitless: between(0, attemptMax) },
 });
 
 export const instanceEvents = [
@@ -93,3 +93,4 @@ export const instanceEvents = [
   InstanceRemovalWanted,
   InstanceGone,
 ];
+export type InstanceEvent = EventOf<(typeof instanceEvents)[number]>;

@@ -1,12 +1,12 @@
 /** The noun `instance`; ids are nodes' names. It is in no backup: a restore cannot undo what a vendor has made or deleted. */
-import type { Noun } from "../kernel/noun.ts";
-import { instanceCommands } from "./commands.ts";
+import { defineNoun } from "../kernel/noun.ts";
+import { instanceRules } from "./decide.ts";
 import { instanceEvents } from "./events.ts";
-import { evolveInstance, type InstanceRow } from "./state.ts";
+import { evolveInstance } from "./state.ts";
 
-export const instance: Noun<InstanceRow> = {
+export const instance = defineNoun({
   name: "instance",
   events: instanceEvents,
-  commands: instanceCommands,
+  commands: instanceRules,
   evolve: evolveInstance,
-};
+});

@@ -1,6 +1,7 @@
 /** The machine of a node in a cloud: what was wanted of the vendor and what was seen. The id is the node's name. */
-import type { DomainEvent, EventContext } from "../kernel/event.ts";
+import type { EventContext } from "../kernel/event.ts";
 import type { Provider } from "../kernel/grammar.ts";
+import type { InstanceAdopted, InstanceEvent, InstanceWanted } from "./events.ts";
 import { stateAfter, type InstanceState } from "./transitions.ts";
 
 /** A place that had no room. */
@@ -58,7 +59,7 @@ export const waits = (row: InstanceRow | undefined): boolean =>
   row !== undefined && (row.held || (row.state === "refused" && row.tried.length > 0));
 
 /** Throws on an event that the table does not allow: decide must not have made it. */
-export function evolveInstance(row: InstanceRow | undefined, event: DomainEvent, { index, at }: EventContext): InstanceRow {
+export function evolveInstance(row: InstanceRow | undefined, event: InstanceEvent, { index, at }: EventContext): InstanceRow {
   const state = stateAfter(row?.state, event.type);
   if (state === undefined)
     throw new Error(`${event.type} is not legal for the instance of ${event.id}, which is ${row?.state ?? "not there"}`);
@@ -68,8 +69,11 @@ export function evolveInstance(row: InstanceRow | undefined, event: DomainEvent,
   return { ...row, ...change(row, event, { index, at }), state, since };
 }
 
-function begun(row: InstanceRow | undefined, event: DomainEvent): Omit<InstanceRow, "state" | "since"> {
-  const { attempt, zone, size, provider } = event as unknown as Pick<InstanceRow, "attempt" | "zone" | "size" | "provider">;
+function begun(
+  row: InstanceRow | undefined,
+  event: typeof InstanceWanted.Type | typeof InstanceAdopted.Type,
+): Omit<InstanceRow, "state" | "since"> {
+  const { attempt, zone, size, provider } = event;
   const isAgain = row?.tried.some((one) => one.zone === zone && one.size === size) === true;
   const isAdopted = event.type === "InstanceAdopted";
   return {
@@ -78,10 +82,10 @@ function begun(row: InstanceRow | undefined, event: DomainEvent): Omit<InstanceR
     attempt,
     zone,
     size,
-    id: isAdopted ? (event["instance"] as string) : null,
-    address: isAdopted ? (event["address"] as string) : null,
-    spec: isAdopted ? "" : (event["spec"] as string),
-    why: isAdopted ? "made by bootstrap" : (event["why"] as string),
+    id: isAdopted ? event.instance : null,
+    address: isAdopted ? event.address : null,
+    spec: isAdopted ? "" : event.spec,
+    why: isAdopted ? "made by bootstrap" : event.why,
     tried: isAgain || isAdopted ? [] : (row?.tried ?? []),
     fruitless: isAdopted ? 0 : (row?.fruitless ?? 0),
     fault: null,
@@ -92,30 +96,30 @@ function begun(row: InstanceRow | undefined, event: DomainEvent): Omit<InstanceR
 /** What an event changes besides the state. */
 function change(
   row: InstanceRow,
-  event: DomainEvent,
+  event: InstanceEvent,
   entry: { readonly index: number; readonly at: number },
 ): Partial<InstanceRow> {
   switch (event.type) {
     case "InstanceAccepted":
-      return { id: event["instance"] as string, tried: [] };
+      return { id: event.instance, tried: [] };
     case "InstanceRunning":
-      return { address: event["address"] as string };
+      return { address: event.address };
     case "InstanceRefused": {
-      const { tag, code, requestId, message } = event as unknown as InstanceFault;
+      const { tag, code, requestId, message } = event;
       const { zone, size } = row;
       const fault = { tag, code, requestId, message, ...entry };
-      if (tag !== "Capacity" && event["elsewhere"] !== true) return { fault, held: true };
+      if (tag !== "Capacity" && event.elsewhere !== true) return { fault, held: true };
       return { fault, tried: [...row.tried, { zone, size, code }].slice(-triedMax) };
     }
     case "InstanceRetried":
       return { held: false, tried: [], fruitless: 0 };
     case "InstanceStopWanted":
-      return { why: event["why"] as string };
+      return { why: event.why };
     case "InstanceRemovalWanted":
-      return { id: event["instance"] as string, why: event["why"] as string };
+      return { id: event.instance, why: event.why };
     case "InstanceGone": {
-      const fruitless = event["fruitless"] as number;
-      return { why: event["how"] as string, fruitless, held: fruitless >= fruitlessMax, address: null };
+      const { fruitless } = event;
+      return { why: event.how, fruitless, held: fruitless >= fruitlessMax, address: null };
     }
     default:
       return {};

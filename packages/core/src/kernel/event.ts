@@ -68,3 +68,7 @@ export interface EventContext {
   readonly at: number;
   readonly actor: Identity;
 }
+
+/** For the `default` of an evolve's switch: it compiles only when every event of the noun has a case. */
+export const foreignEvent = (noun: string, event: never): Error =>
+  new Error(`${noun} has no event ${(event as DomainEvent).type}`);

@@ -1,13 +1,14 @@
 /** The rules of nodes: who may come, go and pause, and when the cluster can spare one. */
-import { reject, type Command, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
+import { reject, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { theCluster } from "../cluster/state.ts";
 import { MemberMinted } from "../cluster/events.ts";
+import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { quorumWithout } from "./quorum.ts";
 import { hasJoined, type NodeRow } from "./state.ts";
-import { contactEvent, dutyAfter, dutyWord, type Contact, type Duty } from "./transitions.ts";
+import { contactEvent, dutyAfter, dutyWord, type Duty } from "./transitions.ts";
 
 const nothing: Decision = { events: [] };
 const rowOf = (world: World, name: string): NodeRow | undefined => world.get<NodeRow>("node", name)?.row;
@@ -44,7 +45,7 @@ function notItself(name: string, context: DecideContext): Rejection | null {
   return reject("forbidden", message, "a node joins with the certificate of its own name");
 }
 
-export function decideJoin(world: World, command: Command & { readonly address: string }, context: DecideContext): Decision {
+export function decideJoin(world: World, command: typeof commands.JoinNode.Type, context: DecideContext): Decision {
   const foreign = notItself(command.id, context);
   if (foreign !== null) return foreign;
   const row = need(world, command.id);
@@ -59,13 +60,11 @@ export function decideJoin(world: World, command: Command & { readonly address: 
   return "rejected" in decision ? decision : { ...decision, answer: { member } };
 }
 
-type Rejoin = Command & { readonly member: number; readonly verdict: string; readonly address: string };
-
 /**
  * A number is for one disk: whoever asks again gets another new one, because nobody can tell whether the disk that was
  * given the last one has promised something under it.
  */
-export function decideRejoin(world: World, command: Rejoin, context: DecideContext): Decision {
+export function decideRejoin(world: World, command: typeof commands.RejoinNode.Type, context: DecideContext): Decision {
   const foreign = notItself(command.id, context);
   if (foreign !== null) return foreign;
   const row = need(world, command.id);
@@ -87,11 +86,7 @@ export function decideRejoin(world: World, command: Rejoin, context: DecideConte
 }
 
 /** A node speaks for its own address only, and for the number that it runs under. */
-export function decideMove(
-  world: World,
-  command: Command & { readonly member: number; readonly address: string },
-  context: DecideContext,
-): Decision {
+export function decideMove(world: World, command: typeof commands.MoveNode.Type, context: DecideContext): Decision {
   const foreign = notItself(command.id, context);
   if (foreign !== null) return foreign;
   const row = need(world, command.id);
@@ -107,7 +102,7 @@ export function decideMove(
 }
 
 /** Answers what the leader saw of `member`; it is void if the node has gone on as another. */
-export function decideAdmit(world: World, command: Command & { readonly member: number }): Decision {
+export function decideAdmit(world: World, command: typeof commands.AdmitNode.Type): Decision {
   const row = need(world, command.id);
   if ("rejected" in row) return row;
   const stale = otherMember(row, command.member);
@@ -123,7 +118,7 @@ const otherMember = (row: NodeRow, member: number): Rejection | null =>
     ? null
     : reject("stale", `node ${row.name} is member ${row.member}, not ${member}`, "look at its row again");
 
-export function decideDrain(world: World, command: Command & { readonly reason?: string | undefined }): Decision {
+export function decideDrain(world: World, command: typeof commands.DrainNode.Type): Decision {
   const row = need(world, command.id);
   if ("rejected" in row) return row;
   if (!row.left && (row.duty === "draining" || row.duty === "decommissioned")) return nothing;
@@ -145,14 +140,14 @@ export function atRisk(world: World, row: NodeRow, what: string): Rejection | nu
   );
 }
 
-export function decideCompleteDrain(world: World, command: Command): Decision {
+export function decideCompleteDrain(world: World, command: typeof commands.CompleteDrain.Type): Decision {
   const row = need(world, command.id);
   if ("rejected" in row) return row;
   if (!row.left && row.duty === "decommissioned") return nothing;
   return step(row, events.NodeDrained.of(row.name, {}), "only a draining node can be done draining");
 }
 
-export function decideUndrain(world: World, command: Command): Decision {
+export function decideUndrain(world: World, command: typeof commands.UndrainNode.Type): Decision {
   const row = need(world, command.id);
   if ("rejected" in row) return row;
   if (!row.left && row.duty === "on-duty") return nothing;
@@ -164,9 +159,7 @@ export function decideUndrain(world: World, command: Command): Decision {
   );
 }
 
-type ShutDown = Command & { readonly force?: boolean | undefined; readonly reason?: string | undefined };
-
-export function decideShutDown(world: World, command: ShutDown): Decision {
+export function decideShutDown(world: World, command: typeof commands.ShutDownNode.Type): Decision {
   const row = need(world, command.id);
   if ("rejected" in row) return row;
   if (!row.left && row.duty === "shutting-down") return nothing;
@@ -197,7 +190,7 @@ function lastVoter(world: World, row: NodeRow): Rejection | null {
 }
 
 /** Said by the leader once `member` is out of the membership. */
-export function decideRecordLeft(world: World, command: Command & { readonly member: number }): Decision {
+export function decideRecordLeft(world: World, command: typeof commands.RecordNodeLeft.Type): Decision {
   const row = need(world, command.id);
   if ("rejected" in row) return row;
   const stale = otherMember(row, command.member);
@@ -206,7 +199,7 @@ export function decideRecordLeft(world: World, command: Command & { readonly mem
   return step(row, events.NodeLeft.of(row.name, { member: row.member }), "only a node that is shutting down leaves");
 }
 
-export function decideForget(world: World, command: Command): Decision {
+export function decideForget(world: World, command: typeof commands.ForgetNode.Type): Decision {
   const row = need(world, command.id);
   if ("rejected" in row) return row;
   if (row.left) return { events: [events.NodeForgotten.of(row.name, {})] };
@@ -215,10 +208,24 @@ export function decideForget(world: World, command: Command): Decision {
 
 const contactEvents = { NodeSuspected: events.NodeSuspected, NodeLost: events.NodeLost, NodeReturned: events.NodeReturned };
 
-export function decideContact(world: World, command: Command & { readonly contact: Contact }): Decision {
+export function decideContact(world: World, command: typeof commands.RecordContact.Type): Decision {
   const row = need(world, command.id);
   if ("rejected" in row) return row;
   if (row.left) return illegal(row, "contact", "nobody listens for a node that has left");
   const event = contactEvent(row.contact, command.contact);
   return event === undefined ? nothing : { events: [contactEvents[event].of(row.name, {})] };
 }
+
+export const nodeRules = [
+  commands.JoinNode.decidedBy(decideJoin),
+  commands.RejoinNode.decidedBy(decideRejoin),
+  commands.MoveNode.decidedBy(decideMove),
+  commands.AdmitNode.decidedBy(decideAdmit),
+  commands.DrainNode.decidedBy(decideDrain),
+  commands.CompleteDrain.decidedBy(decideCompleteDrain),
+  commands.UndrainNode.decidedBy(decideUndrain),
+  commands.ShutDownNode.decidedBy(decideShutDown),
+  commands.RecordNodeLeft.decidedBy(decideRecordLeft),
+  commands.ForgetNode.decidedBy(decideForget),
+  commands.RecordContact.decidedBy(decideContact),
+];

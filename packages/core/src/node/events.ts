@@ -1,6 +1,6 @@
 /** What happens to nodes. */
 import * as Schema from "effect/Schema";
-import { defineEvent } from "../kernel/define.ts";
+import { defineEvent, type EventOf } from "../kernel/define.ts";
 import { Address, MemberId, text } from "../kernel/fields.ts";
 
 export const reasonCharsMax = 512;
@@ -75,3 +75,4 @@ export const nodeEvents = [
   NodeLost,
   NodeReturned,
 ];
+export type NodeEvent = EventOf<(typeof nodeEvents)[number]>;

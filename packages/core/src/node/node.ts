@@ -1,14 +1,14 @@
 /** The noun `node`; ids are names. */
-import type { Noun } from "../kernel/noun.ts";
-import { nodeCommands } from "./commands.ts";
+import { defineNoun } from "../kernel/noun.ts";
+import { nodeRules } from "./decide.ts";
 import { nodeEvents } from "./events.ts";
 import { checkNodes, nodeRowOf, observedOfNode, restoreNode, wantedOfNode } from "./restore.ts";
-import { evolveNode, type NodeRow } from "./state.ts";
+import { evolveNode } from "./state.ts";
 
-export const node: Noun<NodeRow> = {
+export const node = defineNoun({
   name: "node",
   events: nodeEvents,
-  commands: nodeCommands,
+  commands: nodeRules,
   evolve: evolveNode,
   backup: {
     folder: "nodes",
@@ -20,4 +20,4 @@ export const node: Noun<NodeRow> = {
     restore: restoreNode,
     check: checkNodes,
   },
-};
+});

@@ -1,5 +1,5 @@
 /** A node: a running daemon with a name, and the Raft member that it is at the moment. */
-import type { DomainEvent } from "../kernel/event.ts";
+import type { NodeEvent, NodeExpected } from "./events.ts";
 import { dutyAfter, isContactEvent, type Contact, type Duty } from "./transitions.ts";
 
 export interface RetiredMember {
@@ -15,7 +15,7 @@ export interface NodeRow {
   /** Where others reach it, "host:port"; null until it has joined. */
   readonly address: string | null;
   readonly duty: Duty;
-  /** What the leader heard of it lately. A facet of its own: it says nothing about duty. */
+  /** What the leader heard of it lately. It says nothing about duty. */
   readonly contact: Contact;
   /** Its number is out of the membership, and it ends. */
   readonly left: boolean;
@@ -32,28 +32,29 @@ export const retiredMax = 16;
 export const hasJoined = (row: NodeRow): boolean => row.address !== null;
 
 /** Throws on an event that the transition table does not allow: decide must not have made it. */
-export function evolveNode(row: NodeRow | undefined, event: DomainEvent): NodeRow | undefined {
+export function evolveNode(row: NodeRow | undefined, event: NodeEvent): NodeRow | undefined {
   if (isContactEvent(event.type)) return { ...existing(row, event), contact: contactAfter[event.type] };
-  if (event.type === "NodeMoved") return { ...existing(row, event), address: event["address"] as string };
+  if (event.type === "NodeMoved") return { ...existing(row, event), address: event.address };
   const duty = dutyAfter(row?.duty, event.type);
   if (duty === undefined)
     throw new Error(`${event.type} is not legal for node ${event.id}, which is ${row?.duty ?? "not there"}`);
   if (duty === null) return undefined;
-  if (row === undefined) return expected(event);
-  return { ...row, duty, ...change(row, event) };
+  if (event.type === "NodeExpected") return expected(event);
+  const before = existing(row, event);
+  return { ...before, duty, ...change(before, event) };
 }
 
-/** Where a node is and who hears it are facets beside its duty. */
-function existing(row: NodeRow | undefined, event: DomainEvent): NodeRow {
+/** Where a node is and who hears it are independent of its duty. */
+function existing(row: NodeRow | undefined, event: NodeEvent): NodeRow {
   if (row === undefined) throw new Error(`${event.type} of node ${event.id}, which does not exist`);
   return row;
 }
 
 const contactAfter = { NodeSuspected: "suspected", NodeLost: "lost", NodeReturned: "reachable" } as const;
 
-const expected = (event: DomainEvent): NodeRow => ({
+const expected = (event: typeof NodeExpected.Type): NodeRow => ({
   name: event.id,
-  member: event["member"] as number,
+  member: event.member,
   address: null,
   duty: "joining",
   contact: "unknown",
@@ -63,24 +64,24 @@ const expected = (event: DomainEvent): NodeRow => ({
 });
 
 /** What an event changes besides the duty. */
-function change(row: NodeRow, event: DomainEvent): Partial<NodeRow> {
+function change(row: NodeRow, event: NodeEvent): Partial<NodeRow> {
   switch (event.type) {
     case "NodeJoined":
-      return { address: event["address"] as string };
+      return { address: event.address };
     case "NodeMemberReplaced": {
-      const retired = [...row.retired, { member: row.member, why: event["why"] as string }].slice(-retiredMax);
-      return { member: event["member"] as number, address: event["address"] as string, contact: "unknown", retired };
+      const retired = [...row.retired, { member: row.member, why: event.why }].slice(-retiredMax);
+      return { member: event.member, address: event.address, contact: "unknown", retired };
     }
     case "NodeRecovered": {
       const retired = [...row.retired, { member: row.member, why: "recovered" }].slice(-retiredMax);
-      const { member, address } = event as unknown as { readonly member: number; readonly address: string };
+      const { member, address } = event;
       return { member, address, contact: "unknown", left: false, retired, reason: "" };
     }
     case "NodeAdmitted":
       return { contact: "reachable" };
     case "NodeDrainStarted":
     case "NodeShutdownStarted":
-      return { reason: event["reason"] as string };
+      return { reason: event.reason };
     case "NodeDrainCancelled":
       return { reason: "" };
     case "NodeLeft":

@@ -1,17 +1,16 @@
 /** The rules of access. Nobody revokes their own, and a revoked operator revokes nobody: so one operator is always left. */
-import { reject, type Command, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
+import { reject, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
+import * as commands from "./commands.ts";
 import { CertificateRecorded, OperatorAdded, OperatorRevoked } from "./events.ts";
-import { addLine, dayMs, personDays, type OperatorRow, type PersonRole } from "./state.ts";
+import { addLine, dayMs, personDays } from "./state.ts";
 import { accessRefusal, operatorOf } from "./view.ts";
 
 /** Revoked names count: their rows are what refuses them. */
 export const operatorsMax = 2_000;
 
-type Add = Command & { readonly role: PersonRole; readonly days?: number | undefined };
-
 /** Answers with the `issue` that the certificate is to carry. */
-export function decideAdd(world: World, { id, role, days }: Add, context: DecideContext): Decision {
+export function decideAdd(world: World, { id, role, days }: typeof commands.AddOperator.Type, context: DecideContext): Decision {
   const refused = actorRefusal(world, context) ?? limitRefusal(world, id);
   if (refused !== null) return refused;
   if (id === context.actor.name)
@@ -25,9 +24,11 @@ export function decideAdd(world: World, { id, role, days }: Add, context: Decide
   return { events: [OperatorAdded.of(id, { role, issue, until, renews: days === undefined })], answer: { issue } };
 }
 
-type Recording = Command & Pick<OperatorRow, "role" | "issue" | "until">;
-
-export function decideRecord(world: World, { id, role, issue, until }: Recording, { at }: DecideContext): Decision {
+export function decideRecord(
+  world: World,
+  { id, role, issue, until }: typeof commands.RecordCertificate.Type,
+  { at }: DecideContext,
+): Decision {
   const row = operatorOf(world, id);
   const refused = accessRefusal(id, issue, row, at);
   if (refused !== null) return { ...refused, reason: "conflict" };
@@ -41,9 +42,11 @@ export function decideRecord(world: World, { id, role, issue, until }: Recording
   return limitRefusal(world, id) ?? { events: [CertificateRecorded.of(id, { role, issue, until })] };
 }
 
-type Revoke = Command & { readonly reason?: string | undefined };
-
-export function decideRevoke(world: World, { id, reason = "" }: Revoke, context: DecideContext): Decision {
+export function decideRevoke(
+  world: World,
+  { id, reason = "" }: typeof commands.RevokeOperator.Type,
+  context: DecideContext,
+): Decision {
   if (id === context.actor.name)
     return reject("conflict", `you are ${id}, and cannot revoke your own access`, "ask another operator to do it");
   const row = operatorOf(world, id);
@@ -61,3 +64,9 @@ function limitRefusal(world: World, id: string): Rejection | null {
   if (world.count("operator") < operatorsMax || world.get("operator", id) !== undefined) return null;
   return reject("too_many", `${operatorsMax} names are on record`, "use a revoked or expired name again: aether operator list");
 }
+
+export const operatorRules = [
+  commands.AddOperator.decidedBy(decideAdd),
+  commands.RecordCertificate.decidedBy(decideRecord),
+  commands.RevokeOperator.decidedBy(decideRevoke),
+];

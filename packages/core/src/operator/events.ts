@@ -1,6 +1,6 @@
 /** What happens to the people who may use a cluster. `until` is in Unix milliseconds. */
 import * as Schema from "effect/Schema";
-import { defineEvent } from "../kernel/define.ts";
+import { defineEvent, type EventOf } from "../kernel/define.ts";
 import { between, Index, text } from "../kernel/fields.ts";
 import { daysMax, personRoles } from "./state.ts";
 
@@ -23,3 +23,6 @@ export const OperatorAdded = defineEvent({
 export const CertificateRecorded = defineEvent({ type: "CertificateRecorded", v: 1, level: 2, fields: certificateFields });
 
 export const OperatorRevoked = defineEvent({ type: "OperatorRevoked", v: 1, level: 2, fields: { reason: RevocationReason } });
+
+export const operatorEvents = [OperatorAdded, CertificateRecorded, OperatorRevoked];
+export type OperatorEvent = EventOf<(typeof operatorEvents)[number]>;

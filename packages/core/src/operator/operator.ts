@@ -1,12 +1,12 @@
 /** The noun `operator`; ids are the names in certificates. It is in no backup: a restore must not undo a revocation. */
-import type { Noun } from "../kernel/noun.ts";
-import { operatorCommands } from "./commands.ts";
-import { CertificateRecorded, OperatorAdded, OperatorRevoked } from "./events.ts";
-import { evolveOperator, type OperatorRow } from "./state.ts";
+import { defineNoun } from "../kernel/noun.ts";
+import { operatorRules } from "./decide.ts";
+import { operatorEvents } from "./events.ts";
+import { evolveOperator } from "./state.ts";
 
-export const operator: Noun<OperatorRow> = {
+export const operator = defineNoun({
   name: "operator",
-  events: [OperatorAdded, CertificateRecorded, OperatorRevoked],
-  commands: operatorCommands,
+  events: operatorEvents,
+  commands: operatorRules,
   evolve: evolveOperator,
-};
+});

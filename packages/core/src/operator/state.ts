@@ -1,5 +1,6 @@
 /** A person or program with a certificate of role operator or viewer. */
-import type { DomainEvent, EventContext } from "../kernel/event.ts";
+import { foreignEvent, type EventContext } from "../kernel/event.ts";
+import type { OperatorEvent } from "./events.ts";
 
 export const personRoles = ["operator", "viewer"] as const;
 export type PersonRole = (typeof personRoles)[number];
@@ -26,17 +27,20 @@ export interface OperatorRow {
   readonly revoked: { readonly by: string; readonly at: number; readonly reason: string } | null;
 }
 
-export function evolveOperator(row: OperatorRow | undefined, event: DomainEvent, { actor, at }: EventContext): OperatorRow {
-  const { role, issue, until, renews } = event as DomainEvent & OperatorRow;
+export function evolveOperator(row: OperatorRow | undefined, event: OperatorEvent, { actor, at }: EventContext): OperatorRow {
   switch (event.type) {
-    case "OperatorAdded":
+    case "OperatorAdded": {
+      const { role, issue, until, renews } = event;
       return { role, issue, until, renews, addedBy: actor.name, revoked: null };
-    case "CertificateRecorded":
+    }
+    case "CertificateRecorded": {
+      const { role, issue, until } = event;
       return { role, issue, until, renews: true, addedBy: row?.issue === issue ? row.addedBy : null, revoked: null };
+    }
     case "OperatorRevoked":
       if (row === undefined) throw new Error(`operator ${event.id} does not exist`);
-      return { ...row, revoked: { by: actor.name, at, reason: event["reason"] as string } };
+      return { ...row, revoked: { by: actor.name, at, reason: event.reason } };
     default:
-      throw new Error(`operator has no event ${event.type}`);
+      throw foreignEvent("operator", event);
   }
 }

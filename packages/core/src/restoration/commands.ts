@@ -1,11 +1,8 @@
 /** What can be asked of restorations. */
 import * as Schema from "effect/Schema";
-import type { CommandType } from "../kernel/command.ts";
 import { defineCommand } from "../kernel/define.ts";
-import type { Registry } from "../kernel/registry.ts";
-import * as rules from "./decide.ts";
 import { restorePartsMax, whole } from "./events.ts";
-import { wishesFault } from "./wish.ts";
+import { wishesFault, type Wish } from "./wish.ts";
 
 const idPattern = /^[a-z0-9][a-z0-9-]{0,63}$/;
 const RestorationId = Schema.String.check(
@@ -22,37 +19,19 @@ const Wishes = Schema.Unknown.check(
     const fault = wishesFault(things);
     return fault === null ? undefined : `Expected ${fault}`;
   }),
-);
+) as Schema.Codec<readonly Wish[], unknown>;
 
 const who = { roles: ["operator", "member"] } as const;
 const restoration = { ...who, id: RestorationId } as const;
 
 /** Drops what another restoration has left. Refused: `conflict` when there is one of this id that is not the same. */
-const BeginRestore = defineCommand({ ...restoration, type: "BeginRestore", fields: whole, decide: rules.decideBegin });
+export const BeginRestore = defineCommand({ ...restoration, type: "BeginRestore", fields: whole });
 
 /** Refused: `conflict` (dropped meanwhile), `not_found`. One that has ended so stays as it is. */
-const DropRestore = defineCommand({ ...restoration, type: "DropRestore", fields: {}, decide: rules.decideDrop });
+export const DropRestore = defineCommand({ ...restoration, type: "DropRestore", fields: {} });
 
-/** `registry`: of the nouns that are restored. */
-export const restorationCommands = (registry: Registry): readonly CommandType[] => [
-  BeginRestore,
-  /** Refused: `stale` (a thing has changed since the plan was made), `conflict` (parts are missing, dropped), or as a noun's rules say. */
-  defineCommand({
-    ...restoration,
-    type: "ApplyRestore",
-    fields: {},
-    decide: (world, command) => rules.decideApply(registry, world, command),
-  }),
-  DropRestore,
-];
+/** Refused: `stale` (a thing has changed since the plan was made), `conflict` (parts are missing, dropped), or as a noun's rules say. */
+export const ApplyRestore = defineCommand({ ...restoration, type: "ApplyRestore", fields: {} });
 
-export const restorationPartCommands = (registry: Registry): readonly CommandType[] => [
-  /** Refused: `stale`, `conflict` (a wish that is none of its noun; dropped), `not_found`, `too_large`. */
-  defineCommand({
-    ...who,
-    id: PartId,
-    type: "StageRestorePart",
-    fields: { things: Wishes },
-    decide: (world, command) => rules.decideStage(registry, world, command as Parameters<typeof rules.decideStage>[2]),
-  }),
-];
+/** Refused: `stale`, `conflict` (a wish that is none of its noun; dropped), `not_found`, `too_large`. */
+export const StageRestorePart = defineCommand({ ...who, id: PartId, type: "StageRestorePart", fields: { things: Wishes } });

@@ -1,25 +1,23 @@
 /** The rules of restorations. Facts are made here, on the leader, by each noun's facet: nobody can stage an event that a facet would not make. */
 import { theCluster } from "../cluster/state.ts";
-import { reject, type Command, type Decision, type Rejection } from "../kernel/command.ts";
+import { reject, type CommandType, type Decision, type Rejection } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import { jsonEqual } from "../kernel/json.ts";
 import type { Registry } from "../kernel/registry.ts";
 import type { Stored, World } from "../kernel/world.ts";
+import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import type { Wish } from "./wish.ts";
 import { PlannedWorld, type ChangingThing } from "./planned-world.ts";
-import { partId, partOf, type RestorationPartRow, type RestorationRow, type RestoreSource } from "./state.ts";
+import { partId, partOf, type RestorationPartRow, type RestorationRow } from "./state.ts";
 
 /** Rows of restorations that are kept, the newest. */
 export const restorationsMax = 20;
 
-type Begin = Command & { readonly source: RestoreSource; readonly things: number; readonly parts: number };
-type Stage = Command & { readonly things: readonly Wish[] };
-
 const nothing: Decision = { events: [] };
 
 /** One at a time: a restoration that begins takes the place of one that was not applied. */
-export function decideBegin(world: World, { id, source, things, parts }: Begin): Decision {
+export function decideBegin(world: World, { id, source, things, parts }: typeof commands.BeginRestore.Type): Decision {
   const known = world.get<RestorationRow>("restoration", id)?.row;
   if (known !== undefined) {
     const same = known.state === "staging" && known.things === things && known.parts === parts;
@@ -37,7 +35,7 @@ const dropEvents = ({ id, row }: Stored<RestorationRow>): DomainEvent[] => [
   events.RestoreDropped.of(id, {}),
 ];
 
-export function decideDrop(world: World, { id }: Command): Decision {
+export function decideDrop(world: World, { id }: typeof commands.DropRestore.Type): Decision {
   const stored = need(world, id);
   if ("rejected" in stored) return stored;
   if (stored.row.state === "applied")
@@ -45,7 +43,7 @@ export function decideDrop(world: World, { id }: Command): Decision {
   return stored.row.state === "dropped" ? nothing : { events: dropEvents(stored) };
 }
 
-export function decideStage(registry: Registry, world: World, command: Stage): Decision {
+export function decideStage(registry: Registry, world: World, command: typeof commands.StageRestorePart.Type): Decision {
   const { restoration, part } = partOf(command.id);
   const stored = staging(world, restoration);
   if ("rejected" in stored) return stored;
@@ -109,7 +107,7 @@ function staleness({ noun, id, version, index }: ChangingThing, stored: Stored |
 }
 
 /** Answer `{things, appliedAt}`, the index null when it is applied by this very entry. */
-export function decideApply(registry: Registry, world: World, { id }: Command): Decision {
+export function decideApply(registry: Registry, world: World, { id }: typeof commands.ApplyRestore.Type): Decision {
   const stored = need(world, id);
   if ("rejected" in stored) return stored;
   const { state, parts, staged, things, appliedAt } = stored.row;
@@ -166,3 +164,14 @@ function staging(world: World, id: string): Stored<RestorationRow> | Rejection {
 
 const wasDropped = (id: string): Rejection =>
   reject("conflict", `restoration ${id} was dropped: another one has begun, or it was given up`, "begin another one");
+
+/** `registry`: of the nouns that are restored. */
+export const restorationRules = (registry: Registry): readonly CommandType[] => [
+  commands.BeginRestore.decidedBy(decideBegin),
+  commands.ApplyRestore.decidedBy((world, command) => decideApply(registry, world, command)),
+  commands.DropRestore.decidedBy(decideDrop),
+];
+
+export const restorationPartRules = (registry: Registry): readonly CommandType[] => [
+  commands.StageRestorePart.decidedBy((world, command) => decideStage(registry, world, command)),
+];

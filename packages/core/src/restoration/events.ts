@@ -1,7 +1,7 @@
 /** What happens to restorations and their parts. */
 import * as Schema from "effect/Schema";
-import { defineEvent } from "../kernel/define.ts";
-import { entryBytesMax } from "../kernel/event.ts";
+import { defineEvent, type EventOf } from "../kernel/define.ts";
+import { entryBytesMax, type DomainEvent } from "../kernel/event.ts";
 import { between, hex, Index, jsonOf, text } from "../kernel/fields.ts";
 
 /** More would not be brought into one cluster's memory: some 512 MiB of wishes. */
@@ -56,7 +56,7 @@ export const RestorePartStaged = defineEvent({
   fields: {
     things: Schema.Array(Schema.Struct(changingThing)),
     // as deep as a wish, and a level more
-    events: Schema.Array(jsonOf(entryBytesMax, 67)),
+    events: Schema.Array(jsonOf(entryBytesMax, 67) as Schema.Codec<DomainEvent, unknown>),
   },
 });
 
@@ -65,3 +65,5 @@ export const RestorePartDropped = defineEvent({ type: "RestorePartDropped", v: 1
 
 export const restorationEvents = [RestoreBegun, RestorePartAdded, RestoreApplied, RestoreDropped, RestoreForgotten];
 export const restorationPartEvents = [RestorePartStaged, RestorePartDropped];
+export type RestorationEvent = EventOf<(typeof restorationEvents)[number]>;
+export type RestorationPartEvent = EventOf<(typeof restorationPartEvents)[number]>;

@@ -1,13 +1,13 @@
 /** What `RestoreApplied` stands for. */
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
-import { RestoreApplied, RestorePartDropped } from "./events.ts";
+import { RestoreApplied, RestorePartDropped, type RestorationEvent } from "./events.ts";
 import { partId, type RestorationPartRow } from "./state.ts";
 
 /** The events of one part after the other, and after each part's its end. */
-export function* expandRestoration(event: DomainEvent, world: World): Generator<DomainEvent, void, undefined> {
+export function* expandRestoration(event: RestorationEvent, world: World): Generator<DomainEvent, void, undefined> {
   if (event.type !== RestoreApplied.type) return;
-  const parts = (event["entries"] as readonly number[]).length;
+  const parts = event.entries.length;
   for (let part = 1; part <= parts; part++) {
     const id = partId(event.id, part);
     const stored = world.get<RestorationPartRow>("restoration-part", id);

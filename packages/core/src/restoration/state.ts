@@ -2,7 +2,8 @@
  * A restoration: a plan of changes that is brought into the log part by part, and then made to count by one entry. What is staged is
  * in rows, so that every member has it, and has no effect.
  */
-import type { DomainEvent, EventContext } from "../kernel/event.ts";
+import { foreignEvent, type DomainEvent, type EventContext } from "../kernel/event.ts";
+import type { RestorationEvent, RestorationPartEvent } from "./events.ts";
 import type { ChangingThing } from "./planned-world.ts";
 
 /** Where the restored state comes from: the commit of a backup, if it is one, and the log position that it is of. */
@@ -48,12 +49,12 @@ export function partOf(id: string): { readonly restoration: string; readonly par
 /** Throws on an event that cannot happen to the row: decide must not have made it. */
 export function evolveRestoration(
   row: RestorationRow | undefined,
-  event: DomainEvent,
+  event: RestorationEvent,
   context: EventContext,
 ): RestorationRow | undefined {
   if (event.type === "RestoreBegun") {
     if (row !== undefined) throw new Error(`restoration ${event.id} begins twice`);
-    const { source, things, parts } = event as unknown as RestorationRow;
+    const { source, things, parts } = event;
     return { state: "staging", source, things, parts, staged: [], entries: [], appliedAt: null };
   }
   if (row === undefined) throw new Error(`${event.type} of restoration ${event.id}, which does not exist`);
@@ -61,22 +62,25 @@ export function evolveRestoration(
   if (row.state !== "staging") throw new Error(`${event.type} of restoration ${event.id}, which is ${row.state}`);
   switch (event.type) {
     case "RestorePartAdded":
-      return { ...row, staged: [...row.staged, event["part"] as number] };
+      return { ...row, staged: [...row.staged, event.part] };
     case "RestoreApplied":
-      return { ...row, state: "applied", staged: [], entries: event["entries"] as number[], appliedAt: context.index };
+      return { ...row, state: "applied", staged: [], entries: event.entries, appliedAt: context.index };
     case "RestoreDropped":
       return { ...row, state: "dropped", staged: [] };
     default:
-      throw new Error(`restoration has no event ${event.type}`);
+      throw foreignEvent("restoration", event);
   }
 }
 
 /** Throws as {@link evolveRestoration} does. */
-export function evolveRestorationPart(row: RestorationPartRow | undefined, event: DomainEvent): RestorationPartRow | undefined {
+export function evolveRestorationPart(
+  row: RestorationPartRow | undefined,
+  event: RestorationPartEvent,
+): RestorationPartRow | undefined {
   if ((row === undefined) !== (event.type === "RestorePartStaged"))
     throw new Error(`${event.type} of part ${event.id}, which is ${row === undefined ? "not there" : "there"}`);
   if (event.type === "RestorePartDropped") return undefined;
-  if (event.type !== "RestorePartStaged") throw new Error(`restoration-part has no event ${event.type}`);
-  const { things, events } = event as unknown as RestorationPartRow;
+  if (event.type !== "RestorePartStaged") throw foreignEvent("restoration-part", event);
+  const { things, events } = event;
   return { things, events };
 }

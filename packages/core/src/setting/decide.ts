@@ -1,7 +1,8 @@
 /** The rules of settings. A known threshold must be a share, and a warning must come before its critical. */
-import { reject, type Command, type Decision, type Rejection } from "../kernel/command.ts";
+import { reject, type Decision, type Rejection } from "../kernel/command.ts";
 import { jsonBytes, jsonEqual } from "../kernel/json.ts";
 import type { World } from "../kernel/world.ts";
+import * as commands from "./commands.ts";
 import { SettingChanged, SettingRemoved } from "./events.ts";
 import type { SettingRow } from "./state.ts";
 import { thresholdOf, type Threshold } from "./thresholds.ts";
@@ -11,9 +12,7 @@ export const settingsMax = 100_000;
 /** All settings together. A restore is not held to it: a backup comes back whole. */
 export const settingsBytesMax = 1024 ** 3;
 
-type SetSetting = Command & { readonly value: unknown; readonly description?: string | undefined };
-
-export function decideSet(world: World, command: SetSetting): Decision {
+export function decideSet(world: World, command: typeof commands.SetSetting.Type): Decision {
   const { id, value } = command;
   const before = world.get<SettingRow>("setting", id)?.row;
   const threshold = thresholdOf(id);
@@ -39,7 +38,7 @@ function checkQuota(world: World, id: string, before: SettingRow | undefined, af
   return reject("too_large", message, "make room with aether settings remove KEY; it counts a few seconds later");
 }
 
-export function decideRemove(world: World, { id }: Command): Decision {
+export function decideRemove(world: World, { id }: typeof commands.RemoveSetting.Type): Decision {
   if (world.get("setting", id) === undefined) {
     return reject("not_found", `there is no setting ${id}`, "aether settings list shows those there are");
   }
@@ -73,3 +72,5 @@ export function effectiveThreshold(world: World, key: string): number {
   if (fallback === undefined) throw new Error(`${key} is no known threshold`);
   return typeof value === "number" ? value : fallback;
 }
+
+export const settingRules = [commands.SetSetting.decidedBy(decideSet), commands.RemoveSetting.decidedBy(decideRemove)];

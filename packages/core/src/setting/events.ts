@@ -1,5 +1,5 @@
 /** What happens to settings. */
-import { defineEvent } from "../kernel/define.ts";
+import { defineEvent, type EventOf } from "../kernel/define.ts";
 import { Json, text } from "../kernel/fields.ts";
 
 export const descriptionCharsMax = 512;
@@ -13,3 +13,6 @@ export const SettingChanged = defineEvent({
 });
 
 export const SettingRemoved = defineEvent({ type: "SettingRemoved", v: 1, level: 1, fields: {} });
+
+export const settingEvents = [SettingChanged, SettingRemoved];
+export type SettingEvent = EventOf<(typeof settingEvents)[number]>;

@@ -1,14 +1,14 @@
 /** The noun `setting`; ids are keys. */
-import type { Noun } from "../kernel/noun.ts";
-import { settingCommands } from "./commands.ts";
-import { SettingChanged, SettingRemoved } from "./events.ts";
+import { defineNoun } from "../kernel/noun.ts";
+import { settingRules } from "./decide.ts";
+import { settingEvents } from "./events.ts";
 import { checkSettings, restoreSetting } from "./restore.ts";
 import { evolveSetting, type SettingRow } from "./state.ts";
 
-export const setting: Noun<SettingRow> = {
+export const setting = defineNoun({
   name: "setting",
-  events: [SettingChanged, SettingRemoved],
-  commands: settingCommands,
+  events: settingEvents,
+  commands: settingRules,
   evolve: evolveSetting,
   backup: {
     folder: "settings",
@@ -22,4 +22,4 @@ export const setting: Noun<SettingRow> = {
     restore: restoreSetting,
     check: checkSettings,
   },
-};
+});

@@ -1,5 +1,6 @@
 /** A setting: a key with any JSON value. Its version, index and time are the store's to keep. */
-import type { DomainEvent } from "../kernel/event.ts";
+import { foreignEvent } from "../kernel/event.ts";
+import type { SettingEvent } from "./events.ts";
 
 export interface SettingRow {
   readonly value: unknown;
@@ -7,10 +8,10 @@ export interface SettingRow {
 }
 
 /** Hot: one of these per write of every client. */
-export function evolveSetting(_row: SettingRow | undefined, event: DomainEvent): SettingRow | undefined {
+export function evolveSetting(_row: SettingRow | undefined, event: SettingEvent): SettingRow | undefined {
   if (event.type === "SettingChanged") {
-    return { value: event["value"], description: event["description"] as string };
+    return { value: event.value, description: event.description };
   }
   if (event.type === "SettingRemoved") return undefined;
-  throw new Error(`setting has no event ${event.type}`);
+  throw foreignEvent("setting", event);
 }

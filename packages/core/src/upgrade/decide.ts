@@ -1,21 +1,21 @@
 /** The rules of upgrades. Every command may be repeated, because two terminals may follow the same upgrade. */
 import { reject, type Decision, type Rejection } from "../kernel/command.ts";
-import type { CommandOf } from "../kernel/define.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
+import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { upgradeOf, type UpgradeRow } from "./state.ts";
 
 const nothing: Decision = { events: [] };
 
-export function decideStart(world: World, { id, to, back }: CommandOf<typeof events.started>): Decision {
+export function decideStart(world: World, { id, to, back }: typeof commands.StartUpgrade.Type): Decision {
   if (world.get("cluster", id) === undefined)
     return reject("not_found", `there is no cluster ${id} here`, "aether context list shows names");
   const row = upgradeOf(world, id);
   return row?.state === "running" && row.to === to ? nothing : { events: [events.UpgradeStarted.of(id, { to, back })] };
 }
 
-export function decideMemberUpgraded(world: World, { id, to, node, from }: CommandOf<typeof events.memberUpgraded>): Decision {
+export function decideMemberUpgraded(world: World, { id, to, node, from }: typeof commands.RecordMemberUpgraded.Type): Decision {
   if (world.get("node", node) === undefined)
     return reject("not_found", `there is no node ${node}`, "aether node list shows them");
   const row = upgradeOf(world, id);
@@ -23,10 +23,10 @@ export function decideMemberUpgraded(world: World, { id, to, node, from }: Comma
   return whileRunning(row, to, events.MemberUpgraded.of(id, { to, node, from }));
 }
 
-export const decideStop = (world: World, { id, to, why }: CommandOf<typeof events.stopped>): Decision =>
+export const decideStop = (world: World, { id, to, why }: typeof commands.StopUpgrade.Type): Decision =>
   whileRunning(upgradeOf(world, id), to, events.UpgradeStopped.of(id, { to, why }));
 
-export const decideComplete = (world: World, { id, to }: CommandOf<typeof events.completed>): Decision =>
+export const decideComplete = (world: World, { id, to }: typeof commands.CompleteUpgrade.Type): Decision =>
   whileRunning(upgradeOf(world, id), to, events.UpgradeCompleted.of(id, { to }));
 
 function whileRunning(row: UpgradeRow | null, to: string, event: DomainEvent): Decision {
@@ -46,3 +46,10 @@ function notRunning(row: UpgradeRow | null, to: string): Rejection {
   const instead = row === null ? "" : `; the last one, by ${row.by} to ${row.to}, is ${row.state}`;
   return reject("conflict", `no upgrade to ${to} is running${instead}`, "aether cluster status shows the versions");
 }
+
+export const upgradeRules = [
+  commands.StartUpgrade.decidedBy(decideStart),
+  commands.RecordMemberUpgraded.decidedBy(decideMemberUpgraded),
+  commands.StopUpgrade.decidedBy(decideStop),
+  commands.CompleteUpgrade.decidedBy(decideComplete),
+];

@@ -1,6 +1,7 @@
 /** The newest upgrade: one row, whose id is the cluster's name. Earlier ones are in its history. */
-import type { DomainEvent, EventContext } from "../kernel/event.ts";
+import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
+import type { UpgradeEvent } from "./events.ts";
 
 export interface UpgradeRow {
   readonly to: string;
@@ -17,11 +18,11 @@ export interface UpgradeRow {
 export const upgradeOf = (world: World, cluster: string): UpgradeRow | null =>
   world.get<UpgradeRow>("upgrade", cluster)?.row ?? null;
 
-export function evolveUpgrade(row: UpgradeRow | undefined, event: DomainEvent, { actor }: EventContext): UpgradeRow {
+export function evolveUpgrade(row: UpgradeRow | undefined, event: UpgradeEvent, { actor }: EventContext): UpgradeRow {
   if (event.type === "UpgradeStarted") {
     return {
-      to: event["to"] as string,
-      back: event["back"] as boolean,
+      to: event.to,
+      back: event.back,
       state: "running",
       by: actor.name,
       upgraded: [],
@@ -31,12 +32,12 @@ export function evolveUpgrade(row: UpgradeRow | undefined, event: DomainEvent, {
   if (row?.state !== "running") throw new Error(`${event.type} is not legal while no upgrade runs`);
   switch (event.type) {
     case "MemberUpgraded":
-      return { ...row, upgraded: [...row.upgraded, event["node"] as string] };
+      return { ...row, upgraded: [...row.upgraded, event.node] };
     case "UpgradeStopped":
-      return { ...row, state: "stopped", why: event["why"] as string };
+      return { ...row, state: "stopped", why: event.why };
     case "UpgradeCompleted":
       return { ...row, state: "completed" };
     default:
-      throw new Error(`upgrade has no event ${event.type}`);
+      throw foreignEvent("upgrade", event);
   }
 }

@@ -1,0 +1,12 @@
+/** What the leader reports of the instances as a whole. The id is the cluster's name. */
+import { defineCommand } from "../kernel/define.ts";
+import { ClusterName } from "../kernel/fields.ts";
+import { FleetArea, reconciled, targetsWanted, troubled } from "./events.ts";
+
+const member = { roles: ["member"], id: ClusterName } as const;
+
+export const RaiseInstanceCondition = defineCommand({ ...member, type: "RecordTrouble", fields: troubled });
+export const ResolveInstanceCondition = defineCommand({ ...member, type: "MendTrouble", fields: { area: FleetArea } });
+export const WantTargets = defineCommand({ ...member, type: "WantTargets", fields: targetsWanted });
+/** Refused: `stale` when others are wanted by now. */
+export const RecordTargets = defineCommand({ ...member, type: "RecordTargets", fields: reconciled });
