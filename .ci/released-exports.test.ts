@@ -9,7 +9,7 @@ it.each([
   ["settingsTable", () => import("@aether/cli/settings/table")],
   ["readAll readAudit readHistory", () => import("@aether/node/gateway/operations")],
   ["isPermitted", () => import("@aether/cloud/azure/preflight")],
-  ["featureLevel", () => import("@aether/core/cluster/decide")],
+  ["featureLevel", () => import("@aether/core/cluster-rules/decide")],
   ["pushHint", () => import("@aether/node/backup/pusher")],
   ["splitAddress", () => import("@aether/node/member/peer-http")],
   ["aheadOf", () => import("@aether/store/git/outgoing")],

@@ -1,6 +1,6 @@
 /** Everything Aether knows: a noun is a folder here and one line below. */
 import { backup } from "./backup-job/backup.ts";
-import { cluster } from "./cluster/cluster.ts";
+import { cluster } from "./cluster-rules/cluster.ts";
 import { fleet } from "./fleet/fleet.ts";
 import { instance } from "./instance/instance.ts";
 import { makeRegistry, type Registry } from "./kernel/registry.ts";

@@ -1,7 +1,7 @@
 /** What a cluster file says otherwise than the cluster that runs, and what becomes of it, in words. */
 import { compareConfigurations, type Change, type Difference } from "@aether/core/config/changes";
-import { configurationInForce } from "@aether/core/cluster/configure";
 import type { ClusterPlan } from "../provision/cluster-plan.ts";
+import { configurationInForce } from "@aether/core/cluster-rules/configure";
 import type { ClusterAnswer } from "../context/api.ts";
 import { renderTable } from "../shell/table.ts";
 

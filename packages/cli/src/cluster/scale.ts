@@ -4,7 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { value as reveal } from "effect/Redacted";
-import type { ScaleAnswer } from "@aether/core/cluster/decide";
+import type { ScaleAnswer } from "@aether/core/cluster-rules/decide";
 import { isCloud, sizeMax, type Provider } from "@aether/core/kernel/grammar";
 import { clusterLabels, labelKeys } from "@aether/cloud/labels";
 import { chooseAddresses, contextFor } from "../provision/identity.ts";

@@ -2,10 +2,10 @@
 import { defineNoun } from "../kernel/noun.ts";
 import { backupRules } from "./decide.ts";
 import { backupEvents } from "./events.ts";
-import { evolveBackup } from "./state.ts";
+import { backups, evolveBackup } from "./state.ts";
 
 export const backup = defineNoun({
-  name: "backup",
+  ...backups,
   events: backupEvents,
   commands: backupRules,
   evolve: evolveBackup,

@@ -1,4 +1,5 @@
 /** The rules of the backups' row: every request has one receipt, and what is known already is not said again. */
+import { clusters } from "../cluster/state.ts";
 import { reject, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
 import type { Identity } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
@@ -10,7 +11,7 @@ const nothing: Decision = { events: [] };
 const nameOf = ({ role, name }: Identity): string => `${role}:${name}`;
 
 function elsewhere(world: World, id: string): Rejection | null {
-  if (world.get("cluster", id) !== undefined) return null;
+  if (world.get(clusters, id) !== undefined) return null;
   return reject("not_found", `there is no cluster ${id} here`, "the id of its backups is the cluster's name");
 }
 

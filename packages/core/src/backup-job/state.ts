@@ -1,6 +1,6 @@
 /** The cluster's backups as one row, whose id is the cluster's name: what is asked for, and how it went. */
 import { foreignEvent, type EventContext } from "../kernel/event.ts";
-import type { World } from "../kernel/world.ts";
+import type { Table, World } from "../kernel/world.ts";
 import type { BackupEvent } from "./events.ts";
 
 interface Entry {
@@ -70,11 +70,13 @@ export interface BackupRow {
   readonly drill: DrillResult | null;
 }
 
+export const backups: Table<BackupRow> = { name: "backup" };
+
 const empty: BackupRow = { open: null, last: null, failed: null, pushed: null, pushFailed: null, drill: null };
 
 /** The row of a world; empty before anything was asked for. */
 export function backupsOf(world: World): BackupRow {
-  for (const { row } of world.all<BackupRow>("backup")) return row;
+  for (const { row } of world.all(backups)) return row;
   return empty;
 }
 

@@ -1,7 +1,7 @@
 /** The cluster itself: one row, whose id is its name. */
 import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Provider } from "../kernel/grammar.ts";
-import type { Stored, World } from "../kernel/world.ts";
+import type { Stored, Table, World } from "../kernel/world.ts";
 import type { ClusterEvent, ClusterInitialised, ClusterRecovered } from "./events.ts";
 
 export interface Refusal {
@@ -69,6 +69,8 @@ export interface ClusterRow {
   readonly timesAhead?: readonly TimesAhead[];
 }
 
+export const clusters: Table<ClusterRow> = { name: "cluster" };
+
 /** Unix milliseconds: what the clock showed when it was noticed, and the time at which those of the log stood still until then. */
 export interface TimesAhead {
   readonly clock: number;
@@ -87,7 +89,7 @@ export const keptEntryOf = ({ recoveries = [] }: ClusterRow, clusterId: string, 
 
 /** The one cluster row of a world, once there is one. */
 export function theCluster(world: World): Stored<ClusterRow> | undefined {
-  for (const stored of world.all<ClusterRow>("cluster")) return stored;
+  for (const stored of world.all(clusters)) return stored;
   return undefined;
 }
 

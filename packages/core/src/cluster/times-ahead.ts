@@ -6,7 +6,7 @@ import { reject, type DecideContext, type Decision } from "../kernel/command.ts"
 import type { World } from "../kernel/world.ts";
 import type { RecordLogTimeAhead } from "./commands.ts";
 import { LogTimeAhead } from "./events.ts";
-import type { ClusterRow } from "./state.ts";
+import { clusters } from "./state.ts";
 
 /** Less is no more than clocks differ anyway. */
 export const aheadLeastMs = 1_000;
@@ -14,7 +14,7 @@ export const aheadLeastMs = 1_000;
 export function decideTimesAhead(world: World, command: typeof RecordLogTimeAhead.Type, context: DecideContext): Decision {
   const { id, clock } = command;
   const { at } = context;
-  const row = world.get<ClusterRow>("cluster", id)?.row;
+  const row = world.get(clusters, id)?.row;
   if (row === undefined)
     return reject("not_found", `there is no cluster ${id} here`, "aether cluster bootstrap --config FILE initialises it");
   if (at - clock <= aheadLeastMs || row.timesAhead?.at(-1)?.log === at) return { events: [] };

@@ -1,4 +1,5 @@
 /** The rules of the fleet's row: what is known is not said again, and a receipt is for the newest intent. */
+import { clusters } from "../cluster/state.ts";
 import { reject, type Decision, type Rejection } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
 import * as commands from "./commands.ts";
@@ -8,7 +9,7 @@ import { fleetOf } from "./state.ts";
 const nothing: Decision = { events: [] };
 
 function elsewhere(world: World, id: string): Rejection | null {
-  if (world.get("cluster", id) !== undefined) return null;
+  if (world.get(clusters, id) !== undefined) return null;
   return reject("not_found", `there is no cluster ${id} here`, "the id of its fleet is the cluster's name");
 }
 

@@ -2,10 +2,10 @@
 import { defineNoun } from "../kernel/noun.ts";
 import { fleetRules } from "./decide.ts";
 import { fleetEvents } from "./events.ts";
-import { evolveFleet } from "./state.ts";
+import { evolveFleet, instanceConditions } from "./state.ts";
 
 export const fleet = defineNoun({
-  name: "fleet",
+  ...instanceConditions,
   events: fleetEvents,
   commands: fleetRules,
   evolve: evolveFleet,

@@ -1,6 +1,6 @@
 /** The machines of a cluster as a whole, one row, whose id is the cluster's name. */
 import { foreignEvent, type EventContext } from "../kernel/event.ts";
-import type { World } from "../kernel/world.ts";
+import type { Table, World } from "../kernel/world.ts";
 import type { Area, FleetEvent } from "./events.ts";
 
 export interface Trouble {
@@ -36,11 +36,13 @@ export interface FleetRow {
   readonly targets: Targets | null;
 }
 
+export const instanceConditions: Table<FleetRow> = { name: "fleet" };
+
 const empty: FleetRow = { troubles: [], targets: null };
 
 /** The row of a world; empty where nothing ever happened. */
 export function fleetOf(world: World): FleetRow {
-  for (const { row } of world.all<FleetRow>("fleet")) return row;
+  for (const { row } of world.all(instanceConditions)) return row;
   return empty;
 }
 

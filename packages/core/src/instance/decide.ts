@@ -4,15 +4,15 @@ import { reject, type DecideContext, type Decision, type Rejection } from "../ke
 import type { DomainEvent } from "../kernel/event.ts";
 import { isCloud, type Provider } from "../kernel/grammar.ts";
 import type { World } from "../kernel/world.ts";
-import { hasJoined, type NodeRow } from "../node/state.ts";
+import { hasJoined, members, type NodeRow } from "../node/state.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import { waits, type InstanceRow } from "./state.ts";
+import { instances, waits, type InstanceRow } from "./state.ts";
 import { mayLive, stateAfter, type InstanceState } from "./transitions.ts";
 
 const nothing: Decision = { events: [] };
-const rowOf = (world: World, node: string): InstanceRow | undefined => world.get<InstanceRow>("instance", node)?.row;
-const nodeOf = (world: World, node: string): NodeRow | undefined => world.get<NodeRow>("node", node)?.row;
+const rowOf = (world: World, node: string): InstanceRow | undefined => world.get(instances, node)?.row;
+const nodeOf = (world: World, node: string): NodeRow | undefined => world.get(members, node)?.row;
 
 /** The row of this attempt, or the refusal that there is none or another. */
 function current(world: World, { id, attempt }: { readonly id: string; readonly attempt: number }): InstanceRow | Rejection {

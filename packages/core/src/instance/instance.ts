@@ -2,10 +2,10 @@
 import { defineNoun } from "../kernel/noun.ts";
 import { instanceRules } from "./decide.ts";
 import { instanceEvents } from "./events.ts";
-import { evolveInstance } from "./state.ts";
+import { evolveInstance, instances } from "./state.ts";
 
 export const instance = defineNoun({
-  name: "instance",
+  ...instances,
   events: instanceEvents,
   commands: instanceRules,
   evolve: evolveInstance,

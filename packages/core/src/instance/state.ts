@@ -1,6 +1,7 @@
 /** The machine of a node in a cloud: what was wanted of the vendor and what was seen. The id is the node's name. */
 import type { EventContext } from "../kernel/event.ts";
 import type { Provider } from "../kernel/grammar.ts";
+import type { Table } from "../kernel/world.ts";
 import type { InstanceAdopted, InstanceEvent, InstanceWanted } from "./events.ts";
 import { stateAfter, type InstanceState } from "./transitions.ts";
 
@@ -49,6 +50,8 @@ export interface InstanceRow {
   /** Nothing is tried until an operator says so. */
   readonly held: boolean;
 }
+
+export const instances: Table<InstanceRow> = { name: "instance" };
 
 export const triedMax = 64;
 /** So many attempts may come to nothing before an operator is waited for. */

@@ -7,11 +7,11 @@ import { MemberMinted } from "../cluster/events.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { quorumWithout } from "./quorum.ts";
-import { hasJoined, type NodeRow } from "./state.ts";
+import { hasJoined, joinedMembers, members, type NodeRow } from "./state.ts";
 import { contactEvent, dutyAfter, dutyWord, type Duty } from "./transitions.ts";
 
 const nothing: Decision = { events: [] };
-const rowOf = (world: World, name: string): NodeRow | undefined => world.get<NodeRow>("node", name)?.row;
+const rowOf = (world: World, name: string): NodeRow | undefined => world.get(members, name)?.row;
 
 /** The row, or the refusal that there is none. */
 function need(world: World, name: string): NodeRow | Rejection {
@@ -179,8 +179,7 @@ export function decideShutDown(world: World, command: typeof commands.ShutDownNo
 /** A membership cannot become empty, so somebody must stay that votes, or that is no further from voting than this one. */
 function lastVoter(world: World, row: NodeRow): Rejection | null {
   if (!hasJoined(row)) return null;
-  const others = [...world.all<NodeRow>("node")].map((stored) => stored.row).filter(({ name }) => name !== row.name);
-  const staying = others.filter((other) => !other.left && hasJoined(other) && other.duty !== "shutting-down");
+  const staying = joinedMembers(world).filter(({ name, duty }) => name !== row.name && duty !== "shutting-down");
   if (staying.some(({ duty }) => duty !== "joining" || row.duty === "joining")) return null;
   return reject(
     "quorum_at_risk",

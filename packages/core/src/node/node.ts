@@ -3,10 +3,10 @@ import { defineNoun } from "../kernel/noun.ts";
 import { nodeRules } from "./decide.ts";
 import { nodeEvents } from "./events.ts";
 import { checkNodes, nodeRowOf, observedOfNode, restoreNode, wantedOfNode } from "./restore.ts";
-import { evolveNode } from "./state.ts";
+import { evolveNode, members } from "./state.ts";
 
 export const node = defineNoun({
-  name: "node",
+  ...members,
   events: nodeEvents,
   commands: nodeRules,
   evolve: evolveNode,

@@ -1,6 +1,6 @@
 /** Whether the cluster could go on deciding without a node. Missing evidence counts against it. */
 import type { World } from "../kernel/world.ts";
-import { hasJoined, type NodeRow } from "./state.ts";
+import { joinedMembers, type NodeRow } from "./state.ts";
 
 export interface QuorumWithout {
   /** Nodes besides it that are, or may still be, voters. */
@@ -17,8 +17,7 @@ export interface QuorumWithout {
  * may still be named by the membership, so it counts among those that a quorum is taken of, and not among those that make one.
  */
 export function quorumWithout(world: World, name: string): QuorumWithout {
-  const rows = [...world.all<NodeRow>("node")].map(({ row }) => row);
-  const others = rows.filter((row) => row.name !== name && !row.left && hasJoined(row) && mayVote(row));
+  const others = joinedMembers(world).filter((row) => row.name !== name && mayVote(row));
   const available = others.filter((row) => row.duty === "on-duty" && row.contact === "reachable").map((row) => row.name);
   const needed = Math.floor(others.length / 2) + 1;
   return { others: others.length, needed, available: available.toSorted(), holds: available.length >= needed };

@@ -4,7 +4,7 @@ import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { atRisk } from "./decide.ts";
 import { NodeDrainCancelled, NodeDrainStarted, reasonCharsMax } from "./events.ts";
-import type { NodeRow } from "./state.ts";
+import { members, type NodeRow } from "./state.ts";
 import type { Duty } from "./transitions.ts";
 
 /** What an operator wants of a node that stays. */
@@ -40,7 +40,7 @@ export const nodeRowOf = (wanted: unknown, observed: unknown): NodeRow => {
 /** For each node whose drain begins a quorum must hold without it, and without the others; those that come back on duty count. */
 export function checkNodes(before: World, after: World, changed: ReadonlySet<string>): Rejection | null {
   for (const id of [...changed].toSorted()) {
-    const [was, is] = [before.get<NodeRow>("node", id)?.row, after.get<NodeRow>("node", id)?.row];
+    const [was, is] = [before.get(members, id)?.row, after.get(members, id)?.row];
     if (was?.duty !== "on-duty" || is?.duty !== "draining") continue;
     const refused = atRisk(after, is, "restore its drain");
     if (refused !== null) return refused;

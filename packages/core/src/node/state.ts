@@ -1,4 +1,5 @@
 /** A node: a running daemon with a name, and the Raft member that it is at the moment. */
+import type { Table, World } from "../kernel/world.ts";
 import type { NodeEvent, NodeExpected } from "./events.ts";
 import { dutyAfter, isContactEvent, type Contact, type Duty } from "./transitions.ts";
 
@@ -23,6 +24,37 @@ export interface NodeRow {
   readonly retired: readonly RetiredMember[];
   /** Why it is draining or shutting down, in the operator's words. */
   readonly reason: string;
+}
+
+/** The stored noun `node` holds Raft members only. `number` finds a row by its member number and by those that it has retired. */
+export const members: Table<NodeRow, "number" | "duty"> = {
+  name: "node",
+  indexes: {
+    number: (row) => [row, ...row.retired].map(({ member }) => String(member)),
+    duty: (row) => [row.duty],
+  },
+};
+
+/** Ascending by member number, with those that are expected or have left. */
+export const allMembers = (world: World): readonly NodeRow[] =>
+  Array.from(world.all(members), ({ row }) => row).toSorted((a, b) => a.member - b.member);
+
+/** Those that have joined and not left, ascending by member number. */
+export const joinedMembers = (world: World): readonly JoinedMember[] =>
+  allMembers(world).filter((row): row is JoinedMember => hasJoined(row) && !row.left);
+export type JoinedMember = NodeRow & { readonly address: string };
+
+/** Ascending by name. */
+export const membersOnDuty = (world: World): readonly NodeRow[] => world.by(members, "duty", "on-duty").map(({ row }) => row);
+
+/** The node that has this member number or has retired it. */
+export const holderOfNumber = (world: World, member: number): NodeRow | undefined =>
+  world.by(members, "number", String(member))[0]?.row;
+
+/** The node that has this member number now. */
+export function memberByNumber(world: World, member: number): NodeRow | undefined {
+  const row = holderOfNumber(world, member);
+  return row?.member === member ? row : undefined;
 }
 
 /** Older ones stay in the history; the row keeps what a person may want to see. */

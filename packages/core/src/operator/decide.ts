@@ -3,7 +3,7 @@ import { reject, type DecideContext, type Decision, type Rejection } from "../ke
 import type { World } from "../kernel/world.ts";
 import * as commands from "./commands.ts";
 import { CertificateRecorded, OperatorAdded, OperatorRevoked } from "./events.ts";
-import { addLine, dayMs, personDays } from "./state.ts";
+import { addLine, dayMs, operators, personDays } from "./state.ts";
 import { accessRefusal, operatorOf } from "./view.ts";
 
 /** Revoked names count: their rows are what refuses them. */
@@ -61,7 +61,7 @@ function actorRefusal(world: World, { actor, at }: DecideContext): Rejection | n
 }
 
 function limitRefusal(world: World, id: string): Rejection | null {
-  if (world.count("operator") < operatorsMax || world.get("operator", id) !== undefined) return null;
+  if (world.count(operators) < operatorsMax || world.get(operators, id) !== undefined) return null;
   return reject("too_many", `${operatorsMax} names are on record`, "use a revoked or expired name again: aether operator list");
 }
 

@@ -2,10 +2,10 @@
 import { defineNoun } from "../kernel/noun.ts";
 import { operatorRules } from "./decide.ts";
 import { operatorEvents } from "./events.ts";
-import { evolveOperator } from "./state.ts";
+import { evolveOperator, operators } from "./state.ts";
 
 export const operator = defineNoun({
-  name: "operator",
+  ...operators,
   events: operatorEvents,
   commands: operatorRules,
   evolve: evolveOperator,

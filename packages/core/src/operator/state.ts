@@ -1,5 +1,6 @@
 /** A person or program with a certificate of role operator or viewer. */
 import { foreignEvent, type EventContext } from "../kernel/event.ts";
+import type { Table } from "../kernel/world.ts";
 import type { OperatorEvent } from "./events.ts";
 
 export const personRoles = ["operator", "viewer"] as const;
@@ -26,6 +27,8 @@ export interface OperatorRow {
   readonly addedBy: string | null;
   readonly revoked: { readonly by: string; readonly at: number; readonly reason: string } | null;
 }
+
+export const operators: Table<OperatorRow> = { name: "operator" };
 
 export function evolveOperator(row: OperatorRow | undefined, event: OperatorEvent, { actor, at }: EventContext): OperatorRow {
   switch (event.type) {

@@ -2,19 +2,19 @@
 import { theCluster } from "../cluster/state.ts";
 import { reject, type Rejection } from "../kernel/command.ts";
 import type { Stored, World } from "../kernel/world.ts";
-import { addLine, type OperatorRow } from "./state.ts";
+import { addLine, operators, type OperatorRow } from "./state.ts";
 
 const recoveredAt = (world: World): number => Math.max(0, ...(theCluster(world)?.row.recoveries ?? []).map(({ upTo }) => upTo));
 
 export function operatorOf(world: World, name: string): OperatorRow | undefined {
-  const stored = world.get<OperatorRow>("operator", name);
+  const stored = world.get(operators, name);
   return stored !== undefined && stored.index > recoveredAt(world) ? stored.row : undefined;
 }
 
 /** By name. */
 export function allOperators(world: World): readonly Stored<OperatorRow>[] {
   const since = recoveredAt(world);
-  return [...world.all<OperatorRow>("operator")].filter(({ index }) => index > since).toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  return [...world.all(operators)].filter(({ index }) => index > since).toSorted((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 /**

@@ -174,7 +174,7 @@ describe("a restoration", () => {
     bench.try(begin("r1", 1, 1));
     const setting = registry.noun("setting") as Noun;
     const newer = makeRegistry([{ ...setting, events: setting.events.map((event) => ({ ...event, level: featureLevel + 1 })) }]);
-    const command = { type: "StageRestorePart", id: "r1/1", things: [wanted("app/a", 1, 9)] };
+    const command = { type: "StageRestorePart", id: "r1/1", things: [wanted("app/a", 1, 9)] } as const;
     expect(decideStage(newer, bench.world, command)).toMatchObject({ reason: "feature_level" });
   });
 

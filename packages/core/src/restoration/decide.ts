@@ -9,7 +9,7 @@ import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import type { Wish } from "./wish.ts";
 import { PlannedWorld, type ChangingThing } from "./planned-world.ts";
-import { partId, partOf, type RestorationPartRow, type RestorationRow } from "./state.ts";
+import { partId, partOf, restorationParts, restorations, type RestorationRow } from "./state.ts";
 
 /** Rows of restorations that are kept, the newest. */
 export const restorationsMax = 20;
@@ -18,13 +18,13 @@ const nothing: Decision = { events: [] };
 
 /** One at a time: a restoration that begins takes the place of one that was not applied. */
 export function decideBegin(world: World, { id, source, things, parts }: typeof commands.BeginRestore.Type): Decision {
-  const known = world.get<RestorationRow>("restoration", id)?.row;
+  const known = world.get(restorations, id)?.row;
   if (known !== undefined) {
     const same = known.state === "staging" && known.things === things && known.parts === parts;
     if (same && jsonEqual(known.source, source)) return nothing;
     return reject("conflict", `there is a restoration ${id} already, which is ${known.state}`, "begin one of another name");
   }
-  const rows = [...world.all<RestorationRow>("restoration")].toSorted((a, b) => b.index - a.index || (a.id < b.id ? -1 : 1));
+  const rows = [...world.all(restorations)].toSorted((a, b) => b.index - a.index || (a.id < b.id ? -1 : 1));
   const dropped = rows.filter(({ row }) => row.state === "staging").flatMap(dropEvents);
   const forgotten = rows.slice(restorationsMax - 1).map((old) => events.RestoreForgotten.of(old.id, {}));
   return { events: [...dropped, ...forgotten, events.RestoreBegun.of(id, { source, things, parts })] };
@@ -51,7 +51,7 @@ export function decideStage(registry: Registry, world: World, command: typeof co
   if (part > parts)
     return reject("invalid", `restoration ${restoration} has ${parts} parts, and no part ${part}`, "begin another");
   if (staged.includes(part)) {
-    const there = world.get<RestorationPartRow>("restoration-part", command.id)?.row.things ?? [];
+    const there = world.get(restorationParts, command.id)?.row.things ?? [];
     const named = ({ noun, id, version }: Pick<ChangingThing, "noun" | "id" | "version">): unknown => ({ noun, id, version });
     const same = jsonEqual(there.map(named), command.things.map(named));
     if (same) return nothing;
@@ -120,7 +120,7 @@ export function decideApply(registry: Registry, world: World, { id }: typeof com
   let count = 0;
   let seen = 0;
   for (let part = 1; part <= parts; part++) {
-    const there = world.get<RestorationPartRow>("restoration-part", partId(id, part));
+    const there = world.get(restorationParts, partId(id, part));
     if (there === undefined) throw new Error(`restoration ${id} counts its part ${part}, which is not there`);
     for (const thing of there.row.things) {
       const refused = after.begin(thing) ? staleness(thing, world.get(thing.noun, thing.id)) : twice(thing);
@@ -152,7 +152,7 @@ export function checkAll(registry: Registry, before: World, after: PlannedWorld)
 }
 
 function need(world: World, id: string): Stored<RestorationRow> | Rejection {
-  return world.get<RestorationRow>("restoration", id) ?? reject("not_found", `there is no restoration ${id}`, "begin one");
+  return world.get(restorations, id) ?? reject("not_found", `there is no restoration ${id}`, "begin one");
 }
 
 function staging(world: World, id: string): Stored<RestorationRow> | Rejection {

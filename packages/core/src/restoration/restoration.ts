@@ -4,20 +4,20 @@ import { makeRegistry } from "../kernel/registry.ts";
 import { restorationRules, restorationPartRules } from "./decide.ts";
 import { restorationEvents, restorationPartEvents } from "./events.ts";
 import { expandRestoration } from "./expand.ts";
-import { evolveRestoration, evolveRestorationPart } from "./state.ts";
+import { evolveRestoration, evolveRestorationPart, restorationParts, restorations } from "./state.ts";
 
 /** `restored`: the nouns whose things a restoration brings back. */
 export function restorationNouns(restored: readonly Noun[]): readonly Noun[] {
   const registry = makeRegistry(restored);
   const restoration = defineNoun({
-    name: "restoration",
+    ...restorations,
     events: restorationEvents,
     commands: restorationRules(registry),
     evolve: evolveRestoration,
     expand: expandRestoration,
   });
   const part = defineNoun({
-    name: "restoration-part",
+    ...restorationParts,
     events: restorationPartEvents,
     commands: restorationPartRules(registry),
     evolve: evolveRestorationPart,

@@ -3,6 +3,7 @@
  * in rows, so that every member has it, and has no effect.
  */
 import { foreignEvent, type DomainEvent, type EventContext } from "../kernel/event.ts";
+import type { Table } from "../kernel/world.ts";
 import type { RestorationEvent, RestorationPartEvent } from "./events.ts";
 import type { ChangingThing } from "./planned-world.ts";
 
@@ -30,6 +31,8 @@ export interface RestorationRow {
   readonly appliedAt: number | null;
 }
 
+export const restorations: Table<RestorationRow> = { name: "restoration" };
+
 /** Id "<restoration>/<number>". */
 export interface RestorationPartRow {
   /** They change only if they are still as they were. */
@@ -37,6 +40,8 @@ export interface RestorationPartRow {
   /** What happens to them, in this order, once the restoration is applied. In the versions of the day they were staged. */
   readonly events: readonly DomainEvent[];
 }
+
+export const restorationParts: Table<RestorationPartRow> = { name: "restoration-part" };
 
 export const partId = (restoration: string, part: number): string => `${restoration}/${part}`;
 

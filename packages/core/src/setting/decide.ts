@@ -4,7 +4,7 @@ import { jsonBytes, jsonEqual } from "../kernel/json.ts";
 import type { World } from "../kernel/world.ts";
 import * as commands from "./commands.ts";
 import { SettingChanged, SettingRemoved } from "./events.ts";
-import type { SettingRow } from "./state.ts";
+import { settings, type SettingRow } from "./state.ts";
 import { thresholdOf, type Threshold } from "./thresholds.ts";
 
 /** Rows live in memory on every member. */
@@ -14,13 +14,13 @@ export const settingsBytesMax = 1024 ** 3;
 
 export function decideSet(world: World, command: typeof commands.SetSetting.Type): Decision {
   const { id, value } = command;
-  const before = world.get<SettingRow>("setting", id)?.row;
+  const before = world.get(settings, id)?.row;
   const threshold = thresholdOf(id);
   if (threshold !== undefined) {
     const refused = checkThreshold(world, threshold, value);
     if (refused !== null) return refused;
   }
-  if (before === undefined && world.count("setting") >= settingsMax) {
+  if (before === undefined && world.count(settings) >= settingsMax) {
     return tooMany(`setting ${id}: there are ${settingsMax} settings already`);
   }
   const description = command.description ?? before?.description ?? threshold?.description ?? "";
@@ -31,7 +31,7 @@ export function decideSet(world: World, command: typeof commands.SetSetting.Type
 
 /** At the limit a setting may still change, as long as it does not grow. */
 function checkQuota(world: World, id: string, before: SettingRow | undefined, after: SettingRow): Rejection | null {
-  const bytes = world.storedBytes?.("setting") ?? 0;
+  const bytes = world.storedBytes?.(settings) ?? 0;
   if (bytes < settingsBytesMax || (before !== undefined && jsonBytes(after) <= jsonBytes(before))) return null;
   const [used, limit] = [bytes, settingsBytesMax].map((each) => Math.floor(each / 1024 ** 2));
   const message = `setting ${id}: all settings together take ${used} MiB, and the limit is ${limit} MiB`;
@@ -39,7 +39,7 @@ function checkQuota(world: World, id: string, before: SettingRow | undefined, af
 }
 
 export function decideRemove(world: World, { id }: typeof commands.RemoveSetting.Type): Decision {
-  if (world.get("setting", id) === undefined) {
+  if (world.get(settings, id) === undefined) {
     return reject("not_found", `there is no setting ${id}`, "aether settings list shows those there are");
   }
   const threshold = thresholdOf(id);
@@ -67,7 +67,7 @@ export function checkThreshold(world: World, threshold: Threshold, value: unknow
 
 /** What a known threshold is now: the setting, or its default while there is none. */
 export function effectiveThreshold(world: World, key: string): number {
-  const value = world.get<SettingRow>("setting", key)?.row.value;
+  const value = world.get(settings, key)?.row.value;
   const fallback = thresholdOf(key)?.default;
   if (fallback === undefined) throw new Error(`${key} is no known threshold`);
   return typeof value === "number" ? value : fallback;

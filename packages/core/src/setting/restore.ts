@@ -6,16 +6,16 @@ import { checkThreshold, settingsMax, tooMany } from "./decide.ts";
 import { jsonBytesMax } from "../kernel/fields.ts";
 import { jsonFault } from "../kernel/json.ts";
 import { descriptionCharsMax, SettingChanged, SettingRemoved } from "./events.ts";
-import type { SettingRow } from "./state.ts";
+import { settings, type SettingRow } from "./state.ts";
 import { thresholds } from "./thresholds.ts";
 
 /** The rules of `SetSetting`, over all that a restore changes at once. */
 export function checkSettings(_before: World, after: World, changed: ReadonlySet<string>): Rejection | null {
-  const count = after.count("setting");
+  const count = after.count(settings);
   if (count > settingsMax) return tooMany(`${count} settings are more than the ${settingsMax} that there may be`);
   for (const threshold of thresholds) {
     if (!changed.has(threshold.key)) continue;
-    const stored = after.get<SettingRow>("setting", threshold.key);
+    const stored = after.get(settings, threshold.key);
     const refused = checkThreshold(after, threshold, stored === undefined ? threshold.default : stored.row.value);
     if (refused !== null) return refused;
   }

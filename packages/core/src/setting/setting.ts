@@ -3,10 +3,10 @@ import { defineNoun } from "../kernel/noun.ts";
 import { settingRules } from "./decide.ts";
 import { settingEvents } from "./events.ts";
 import { checkSettings, restoreSetting } from "./restore.ts";
-import { evolveSetting, type SettingRow } from "./state.ts";
+import { evolveSetting, settings, type SettingRow } from "./state.ts";
 
 export const setting = defineNoun({
-  name: "setting",
+  ...settings,
   events: settingEvents,
   commands: settingRules,
   evolve: evolveSetting,

@@ -1,7 +1,9 @@
 /** The rules of upgrades. Every command may be repeated, because two terminals may follow the same upgrade. */
+import { clusters, theCluster } from "../cluster/state.ts";
 import { reject, type Decision, type Rejection } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
+import { members } from "../node/state.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { upgradeOf, type UpgradeRow } from "./state.ts";
@@ -9,14 +11,14 @@ import { upgradeOf, type UpgradeRow } from "./state.ts";
 const nothing: Decision = { events: [] };
 
 export function decideStart(world: World, { id, to, back }: typeof commands.StartUpgrade.Type): Decision {
-  if (world.get("cluster", id) === undefined)
+  if (world.get(clusters, id) === undefined)
     return reject("not_found", `there is no cluster ${id} here`, "aether context list shows names");
   const row = upgradeOf(world, id);
   return row?.state === "running" && row.to === to ? nothing : { events: [events.UpgradeStarted.of(id, { to, back })] };
 }
 
 export function decideMemberUpgraded(world: World, { id, to, node, from }: typeof commands.RecordMemberUpgraded.Type): Decision {
-  if (world.get("node", node) === undefined)
+  if (world.get(members, node) === undefined)
     return reject("not_found", `there is no node ${node}`, "aether node list shows them");
   const row = upgradeOf(world, id);
   if (row?.to === to && row.upgraded.includes(node)) return nothing;
@@ -36,7 +38,7 @@ function whileRunning(row: UpgradeRow | null, to: string, event: DomainEvent): D
 
 /** Intent before act: why a member may not stage or start this release. A cluster at the first level cannot record the intent. */
 export function unannounced(world: World, to: string): Rejection | null {
-  const [cluster] = world.all<{ readonly featureLevel: number }>("cluster");
+  const cluster = theCluster(world);
   if (cluster === undefined || cluster.row.featureLevel < events.UpgradeStarted.level) return null;
   const row = upgradeOf(world, cluster.id);
   return row?.state === "running" && row.to === to ? null : notRunning(row, to);

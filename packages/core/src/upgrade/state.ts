@@ -1,6 +1,6 @@
 /** The newest upgrade: one row, whose id is the cluster's name. Earlier ones are in its history. */
 import { foreignEvent, type EventContext } from "../kernel/event.ts";
-import type { World } from "../kernel/world.ts";
+import type { Table, World } from "../kernel/world.ts";
 import type { UpgradeEvent } from "./events.ts";
 
 export interface UpgradeRow {
@@ -15,8 +15,9 @@ export interface UpgradeRow {
   readonly why: string | null;
 }
 
-export const upgradeOf = (world: World, cluster: string): UpgradeRow | null =>
-  world.get<UpgradeRow>("upgrade", cluster)?.row ?? null;
+export const upgrades: Table<UpgradeRow> = { name: "upgrade" };
+
+export const upgradeOf = (world: World, cluster: string): UpgradeRow | null => world.get(upgrades, cluster)?.row ?? null;
 
 export function evolveUpgrade(row: UpgradeRow | undefined, event: UpgradeEvent, { actor }: EventContext): UpgradeRow {
   if (event.type === "UpgradeStarted") {

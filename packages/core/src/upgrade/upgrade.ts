@@ -2,10 +2,10 @@
 import { defineNoun } from "../kernel/noun.ts";
 import { upgradeRules } from "./decide.ts";
 import { upgradeEvents } from "./events.ts";
-import { evolveUpgrade } from "./state.ts";
+import { evolveUpgrade, upgrades } from "./state.ts";
 
 export const upgrade = defineNoun({
-  name: "upgrade",
+  ...upgrades,
   events: upgradeEvents,
   commands: upgradeRules,
   evolve: evolveUpgrade,

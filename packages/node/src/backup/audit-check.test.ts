@@ -1,5 +1,5 @@
 import type { Manifest } from "@aether/core/backup/manifest";
-import { decideRecover } from "@aether/core/cluster/recover";
+import { decideRecover } from "@aether/core/cluster-rules/recover";
 import { clusterId, readyCluster } from "@aether/core/testing/rules-bench";
 import type { EventStore } from "@aether/store/types";
 import { describe, expect, it } from "vitest";

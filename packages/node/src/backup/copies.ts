@@ -1,5 +1,5 @@
 /** The copies of the repository among the members: who holds a commit, and how a new leader comes by what was recorded last. */
-import type { NodeRow } from "@aether/core/node/state";
+import { memberByNumber } from "@aether/core/node/state";
 import type { NodeId } from "@aether/raft/types";
 import { ObjectDamaged } from "@aether/store/git/object";
 import type { EventStore } from "@aether/store/types";
@@ -33,7 +33,7 @@ export async function holdersOf(
   const most = (voters: readonly NodeId[]): boolean =>
     voters.filter((voter) => members.has(voter)).length > Math.floor(voters.length / 2);
   const quorum = most(membership.voters) && (membership.outgoing.length === 0 || most(membership.outgoing));
-  const names = [...world.all<NodeRow>("node")].flatMap(({ row }) => (members.has(row.member) ? [row.name] : []));
+  const names = [...members].flatMap((member) => memberByNumber(world, member)?.name ?? []);
   return { holders: names.toSorted(), quorum };
 }
 

@@ -4,6 +4,7 @@ import { changesMax, listLimitDefault, thingsLimitDefault } from "@aether/core/a
 import { backupsOf } from "@aether/core/backup-job/state";
 import { BackupFault } from "@aether/core/backup/thing-files";
 import { reject, type Rejection } from "@aether/core/kernel/command";
+import { restorations } from "@aether/core/restoration/state";
 import type { BackupReader } from "@aether/store/backup/backup-reader";
 import { ObjectDamaged, type Oid } from "@aether/store/git/object";
 import { NoSuchCommit } from "@aether/store/git/repository";
@@ -254,7 +255,7 @@ export const recordDrill = (d: BackupDeps, asked: Asked, result: typeof shapes.D
 export async function readRestoration(d: BackupDeps, id: string): Promise<Record<string, unknown> | Rejection> {
   const point = await readPoint(d, "linearizable");
   if (typeof point !== "number") return point;
-  const stored = d.store.world.get("restoration", id);
+  const stored = d.store.world.get(restorations, id);
   if (stored === undefined) return reject("not_found", `there is no restoration ${id}`, "the newest twenty are kept");
   const { version, index, at, row } = stored;
   return { id, ...(row as object), version, index, at };

@@ -12,7 +12,7 @@ import type { World } from "@aether/core/kernel/world";
 import { checkAll } from "@aether/core/restoration/decide";
 import { partThingsMax, restorePartsMax, restoreThingsMax } from "@aether/core/restoration/events";
 import { PlannedWorld } from "@aether/core/restoration/planned-world";
-import { partId, type RestorationRow, type RestoreSource } from "@aether/core/restoration/state";
+import { partId, restorations, type RestoreSource } from "@aether/core/restoration/state";
 import type { Wish } from "@aether/core/restoration/wish";
 
 export interface RestorePlan extends Plan {
@@ -225,7 +225,7 @@ export class RestoreRunner {
 /** Index of the newest restore that counts, 0 when there was none. */
 function newestApplied(world: World): number {
   let newest = 0;
-  for (const { row } of world.all<RestorationRow>("restoration")) newest = Math.max(newest, row.appliedAt ?? 0);
+  for (const { row } of world.all(restorations)) newest = Math.max(newest, row.appliedAt ?? 0);
   return newest;
 }
 

@@ -9,7 +9,7 @@ import { backupsOf } from "@aether/core/backup-job/state";
 import type { BackupSettings } from "@aether/core/config/backup-settings";
 import type { Command } from "@aether/core/kernel/command";
 import { registry } from "@aether/core/registry";
-import type { NodeRow } from "@aether/core/node/state";
+import { joinedMembers } from "@aether/core/node/state";
 import { BackupReader } from "@aether/store/backup/backup-reader";
 import { BackupWriter } from "@aether/store/backup/backup-writer";
 import { consolidate } from "@aether/store/git/consolidate";
@@ -233,8 +233,8 @@ function every(ms: () => number, work: () => Promise<void>): { wake(): void; sto
 }
 
 function copiesOf({ node, store, peers }: BackupServiceParts): readonly PeerCopy[] {
-  return [...store.world.all<NodeRow>("node")].flatMap(({ row: { name, member, address, left } }) =>
-    name === node || left || address === null ? [] : [{ node: name, member, source: peers.at(address) }],
+  return joinedMembers(store.world).flatMap(({ name, member, address }) =>
+    name === node ? [] : [{ node: name, member, source: peers.at(address) }],
   );
 }
 

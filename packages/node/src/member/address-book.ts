@@ -1,6 +1,6 @@
 /** Where members listen: what the world's rows say, and before there are any, what was known when the folder was formatted. */
 import type { World } from "@aether/core/kernel/world";
-import type { NodeRow } from "@aether/core/node/state";
+import { joinedMembers, memberByNumber } from "@aether/core/node/state";
 import type { NodeId } from "@aether/raft/types";
 import type { PeerAddress } from "./peer-addresses.ts";
 
@@ -28,7 +28,7 @@ export function makeAddressBook(advertise: string, seeds: readonly PeerAddress[]
   let peerAddresses = [...folder, ...seeds];
   const told = new Map<NodeId, { readonly address: string; readonly inPlaceOf: string | undefined }>();
   const recorded = (world: World, member: NodeId): string | undefined =>
-    rows(world).find((row) => row.member === member)?.address ?? peerAddresses.find((peer) => peer.member === member)?.address;
+    memberByNumber(world, member)?.address ?? peerAddresses.find((peer) => peer.member === member)?.address;
   const addressOf = (world: World, member: NodeId): string | undefined => {
     const known = recorded(world, member);
     const newer = told.get(member);
@@ -43,12 +43,9 @@ export function makeAddressBook(advertise: string, seeds: readonly PeerAddress[]
       return true;
     },
     seedAddresses: seeds.map((seed) => seed.address),
-    nameOf: (world, member) =>
-      rows(world).find((row) => row.member === member)?.name ?? peerAddresses.find((peer) => peer.member === member)?.name,
+    nameOf: (world, member) => memberByNumber(world, member)?.name ?? peerAddresses.find((peer) => peer.member === member)?.name,
     others: (world, named = []) => {
-      const known = rows(world).flatMap((row) =>
-        row.address === null || row.left ? [] : [addressOf(world, row.member) ?? row.address],
-      );
+      const known = joinedMembers(world).map((row) => addressOf(world, row.member) ?? row.address);
       const asked = known.length > 0 ? known : peerAddresses.map((peer) => peer.address);
       return [...new Set([...asked, ...named])].filter((address) => address !== advertise);
     },
@@ -66,5 +63,3 @@ export const routeVia =
   (routes: Readonly<Record<string, string>>) =>
   (address: string): string =>
     (Object.hasOwn(routes, address) ? routes[address] : undefined) ?? address;
-
-const rows = (world: World): readonly NodeRow[] => [...world.all<NodeRow>("node")].map((stored) => stored.row);

@@ -1,7 +1,8 @@
 /** What GET /metrics says of this member: facts that it has at hand, read at the moment of the request. */
+import { settings } from "@aether/core/setting/state";
 import { readdirSync } from "node:fs";
-import type { BackupRow } from "@aether/core/backup-job/state";
-import type { NodeRow } from "@aether/core/node/state";
+import { backups } from "@aether/core/backup-job/state";
+import { allMembers } from "@aether/core/node/state";
 import type { EventStore } from "@aether/store/types";
 import type { Aetherd } from "../daemon/aetherd-process.ts";
 import { clusterRow } from "../member/rows.ts";
@@ -76,7 +77,7 @@ function raftMetrics({ driver, store }: RunningMember): readonly Metric[] {
 function storeMetrics(store: EventStore): readonly Metric[] {
   const { rows, inFlight, first, flushed } = store.stats();
   return [
-    gauge("aether_settings_bytes", "Stored size of all settings, which is limited.", store.world.storedBytes?.("setting") ?? 0),
+    gauge("aether_settings_bytes", "Stored size of all settings, which is limited.", store.world.storedBytes?.(settings) ?? 0),
     gauge("aether_store_rows", "Rows of the world.", rows),
     gauge("aether_store_commands_in_flight", "Commands that wait to be committed.", inFlight),
     gauge("aether_log_first_index", "Oldest entry that is held.", first),
@@ -86,14 +87,14 @@ function storeMetrics(store: EventStore): readonly Metric[] {
 
 function clusterMetrics({ world }: EventStore): readonly Metric[] {
   const nodes = new Map<string, { labels: Labels; value: number }>();
-  for (const { row } of world.all<NodeRow>("node")) {
+  for (const row of allMembers(world)) {
     if (row.left) continue;
     const key = `${row.duty} ${row.contact}`;
     const seen = nodes.get(key) ?? { labels: { duty: row.duty, contact: row.contact }, value: 0 };
     nodes.set(key, { ...seen, value: seen.value + 1 });
   }
   const cluster = clusterRow(world);
-  const backup = cluster === undefined ? undefined : world.get<BackupRow>("backup", cluster.name)?.row;
+  const backup = cluster === undefined ? undefined : world.get(backups, cluster.name)?.row;
   const seconds = (at: number | undefined): number | null => (at === undefined ? null : at / 1_000);
   return [
     {

@@ -2,7 +2,7 @@
 import { AetherApi } from "@aether/core/api/api";
 import type { InstancesAnswer } from "@aether/core/api/instances";
 import { fleetOf } from "@aether/core/fleet/state";
-import type { InstanceRow } from "@aether/core/instance/state";
+import { instances } from "@aether/core/instance/state";
 import type { Rejection } from "@aether/core/kernel/command";
 import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder";
 import type { Running } from "./handler-parts.ts";
@@ -17,7 +17,7 @@ async function readInstances(d: OperationDeps, consistency: Consistency): Promis
   const read = await readPoint(d, consistency);
   if (typeof read !== "number") return read;
   const { world, applied } = d.store;
-  const rows = [...world.all<InstanceRow>("instance")].toSorted((a, b) => (a.id < b.id ? -1 : 1));
-  const instances = rows.map(({ row, version, index, at }) => ({ ...row, version, index, at }));
-  return { index: applied, instances, ...fleetOf(world) };
+  const rows = [...world.all(instances)].toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const listed = rows.map(({ row, version, index, at }) => ({ ...row, version, index, at }));
+  return { index: applied, instances: listed, ...fleetOf(world) };
 }

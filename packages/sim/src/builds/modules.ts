@@ -2,7 +2,7 @@
  * The product's code that a simulated process consists of. A release's fixture is this file, bundled in a checkout of that release:
  * after a change here, make it again (fixtures/releases/6fca4e5/README.md).
  */
-export { featureLevel } from "@aether/core/cluster/decide";
+export { featureLevel } from "@aether/core/cluster/feature-level";
 export { registry } from "@aether/core/registry";
 export { startControllers } from "@aether/node/controllers/list";
 export { roundMs, runRound } from "@aether/node/controllers/peer-rounds";

@@ -1,5 +1,5 @@
 /** The greeting on each new connection: written by one side's build, parsed and judged by the other's, in both directions. */
-import { theCluster } from "@aether/core/cluster/state";
+import type { ClusterRow } from "@aether/core/cluster/state";
 import { hold } from "../checks/violation.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { addressOf, clusterId } from "../world/names.ts";
@@ -29,7 +29,9 @@ export class Greetings {
   #greet(from: Endpoint, to: Endpoint): boolean {
     const cluster = this.#cluster;
     const store = cluster.nodes.find(({ name }) => name === to.node)?.opened?.store;
-    const level = (store && theCluster(store.world)?.row.featureLevel) ?? 1;
+    // By name: the store may be of a released build, which takes no table.
+    const [stored] = store?.world.all<ClusterRow>("cluster") ?? [];
+    const level = stored?.row.featureLevel ?? 1;
     const verdict = verdictOn(from, to, level);
     const why = (): string =>
       `${to.node} at level ${level} finds ${from.node} of build ${from.build.name} ${verdict ?? "welcome"}`;

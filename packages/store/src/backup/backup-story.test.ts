@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { planRestore } from "@aether/core/backup/plan";
 import type { WantedThing } from "@aether/core/backup/thing-files";
-import { decideRecover } from "@aether/core/cluster/recover";
+import { decideRecover } from "@aether/core/cluster-rules/recover";
 import { type Command, isRejection } from "@aether/core/kernel/command";
 import { registry } from "@aether/core/registry";
 import { admittedJson } from "@aether/core/testing/admitted-json";

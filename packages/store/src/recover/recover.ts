@@ -3,13 +3,13 @@
  * member of a new cluster: the log keeps every entry that it held, committed or not, and goes on after them. The rules and their
  * reasons: docs/internals/recovery.md.
  */
-import { decideRecover, freshMember } from "@aether/core/cluster/recover";
+import { decideRecover, freshMember } from "@aether/core/cluster-rules/recover";
 import { isRejection } from "@aether/core/kernel/command";
 import { theCluster } from "@aether/core/cluster/state";
 import type { Identity } from "@aether/core/kernel/event";
 import type { Registry } from "@aether/core/kernel/registry";
-import type { NodeRow } from "@aether/core/node/state";
 import { applyConfigChange, decodeConfigChange } from "@aether/raft/core/config-change";
+import { allMembers } from "@aether/core/node/state";
 import { logSlice } from "@aether/raft/core/slice";
 import { invariant } from "@aether/raft/errors";
 import {
@@ -213,7 +213,7 @@ async function applyRest({ state, disk }: OpenedState, log: LogView): Promise<vo
 function describe(g: Going, id: NodeId, committed: Index, chain: string): Omit<Recovered, "last"> {
   const { wish, storage, verdict, opened } = g;
   const { rows, membership, applied, at } = opened.state;
-  const nodes = [...rows.all<NodeRow>("node")].map(({ row }) => row).toSorted((a, b) => a.member - b.member);
+  const nodes = allMembers(rows);
   const cluster = theCluster(rows);
   const own = nodes.find((row) => row.member === wish.from.nodeId);
   invariant(cluster !== undefined && own !== undefined, "what was decided on has a cluster and the member's node");

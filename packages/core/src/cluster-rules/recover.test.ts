@@ -4,8 +4,8 @@ import type { NodeRow } from "../node/state.ts";
 import { registry } from "../registry.ts";
 import { clusterId, initialise, memberOf, readyCluster, RulesBench } from "../testing/rules-bench.ts";
 import { decideRecover, freshMember, type Recovering } from "./recover.ts";
-import { ClusterConfigured } from "./events.ts";
-import { recoveriesMax, theCluster, type ClusterRow } from "./state.ts";
+import { ClusterConfigured } from "../cluster/events.ts";
+import { recoveriesMax, theCluster, type ClusterRow } from "../cluster/state.ts";
 
 const newId = "cd".repeat(16);
 const n1 = memberOf("n1");

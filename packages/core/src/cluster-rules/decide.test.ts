@@ -3,7 +3,7 @@ import type { Command, Rejection } from "../kernel/command.ts";
 import { registry } from "../registry.ts";
 import { clusterId, firstMembers, initialise, memberOf, operator, readyCluster, RulesBench } from "../testing/rules-bench.ts";
 import type { ScaleAnswer } from "./decide.ts";
-import type { ClusterRow } from "./state.ts";
+import type { ClusterRow } from "../cluster/state.ts";
 
 const n1 = memberOf("n1");
 const row = (b: RulesBench): ClusterRow => {

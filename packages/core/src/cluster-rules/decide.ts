@@ -4,18 +4,19 @@ import type { DomainEvent, Identity } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { NodeExpected, NodeJoined } from "../node/events.ts";
 import { InstanceRetried } from "../instance/events.ts";
-import { waits, type InstanceRow } from "../instance/state.ts";
-import type { NodeRow } from "../node/state.ts";
+import { instances, waits } from "../instance/state.ts";
+import { allMembers, type NodeRow } from "../node/state.ts";
 import { dutyWord } from "../node/transitions.ts";
 import { SettingChanged } from "../setting/events.ts";
+import { settings } from "../setting/state.ts";
 import { thresholds } from "../setting/thresholds.ts";
 import { upgradeOf } from "../upgrade/state.ts";
-import * as commands from "./commands.ts";
+import * as commands from "../cluster/commands.ts";
 import { decideConfigure } from "./configure.ts";
-import * as events from "./events.ts";
-import { featureLevel } from "./feature-level.ts";
-import { theCluster, type ClusterRow } from "./state.ts";
-import { decideTimesAhead } from "./times-ahead.ts";
+import * as events from "../cluster/events.ts";
+import { featureLevel } from "../cluster/feature-level.ts";
+import { clusters, theCluster, type ClusterRow } from "../cluster/state.ts";
+import { decideTimesAhead } from "../cluster/times-ahead.ts";
 
 /** Rows of nodes, those that have left included. */
 export const nodesMax = 1_000;
@@ -23,7 +24,7 @@ export const nodesMax = 1_000;
 const nothing: Decision = { events: [] };
 const noCluster = (name: string): Rejection =>
   reject("not_found", `there is no cluster ${name} here`, "aether cluster bootstrap --config FILE initialises it");
-const rowOf = (world: World, name: string): ClusterRow | undefined => world.get<ClusterRow>("cluster", name)?.row;
+const rowOf = (world: World, name: string): ClusterRow | undefined => world.get(clusters, name)?.row;
 
 export type FirstMember = (typeof commands.InitialiseCluster.Type)["members"][number];
 
@@ -44,7 +45,7 @@ export function decideInitialise(world: World, command: typeof commands.Initiali
     events.ArtifactRootCreated.of(id, { root: `/artifacts/${clusterId}` }),
   ];
   for (const { key, default: value, description } of thresholds) {
-    if (world.get("setting", key) === undefined) first.push(SettingChanged.of(key, { value, description }));
+    if (world.get(settings, key) === undefined) first.push(SettingChanged.of(key, { value, description }));
   }
   for (const { name, member, address } of members) {
     first.push(NodeExpected.of(name, { member }), NodeJoined.of(name, { member, address }));
@@ -64,14 +65,11 @@ export function decideReady(world: World, { id }: typeof commands.MarkClusterRea
   const row = rowOf(world, id);
   if (row === undefined) return noCluster(id);
   if (row.state === "ready") return nothing;
-  const waiting = nodes(world).filter((node) => !node.left && node.duty !== "on-duty");
+  const waiting = allMembers(world).filter((node) => !node.left && node.duty !== "on-duty");
   if (waiting.length === 0) return { events: [events.ClusterReady.of(id, {})] };
   const list = waiting.map(({ name, duty }) => `${name} is ${dutyWord(duty)}`).join(", ");
   return reject("not_ready", `cluster ${id}: ${list}`, "wait until every node is on duty");
 }
-
-const nodes = (world: World): readonly NodeRow[] =>
-  [...world.all<NodeRow>("node")].map(({ row }) => row).toSorted((a, b) => a.member - b.member);
 
 /** What {@link decideScale} answers: whom to start, how many must go, and what to think about. */
 export interface ScaleAnswer {
@@ -85,7 +83,7 @@ export interface ScaleAnswer {
 
 /** Whose machines were refused and wait: to scale is to say that they are to be tried again. */
 function retried(world: World, names: readonly string[], { role, name }: Identity): readonly DomainEvent[] {
-  const waiting = names.filter((node) => waits(world.get<InstanceRow>("instance", node)?.row));
+  const waiting = names.filter((node) => waits(world.get(instances, node)?.row));
   return waiting.map((node) => InstanceRetried.of(node, { by: `${role}:${name}` }));
 }
 
@@ -99,7 +97,7 @@ export function decideScale(world: World, command: typeof commands.ScaleCluster.
       `cluster ${id} is still forming`,
       "let its bootstrap finish first: aether cluster bootstrap --config FILE",
     );
-  const all = nodes(world);
+  const all = allMembers(world);
   const staying = all.filter((node) => !node.left && node.duty !== "shutting-down");
   const missing = Math.max(0, size - staying.length);
   if (all.length + missing > nodesMax) {
@@ -173,7 +171,7 @@ export function decideLeader(world: World, command: typeof commands.RecordLeader
 }
 
 // Version 0.1.0 exported these from here.
-export { featureLevel } from "./feature-level.ts";
+export { featureLevel } from "../cluster/feature-level.ts";
 
 /** Levels only rise: what was written of a higher one stays in the log. */
 export function decideRaise(world: World, { id, level }: typeof commands.RaiseFeatureLevel.Type): Decision {

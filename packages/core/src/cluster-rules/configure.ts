@@ -2,17 +2,17 @@
 import { compareConfigurations } from "../config/changes.ts";
 import { cloudSettingsOf } from "../config/cloud-settings.ts";
 import { memberSettingsOf } from "../config/member-settings.ts";
-import type { InstanceRow } from "../instance/state.ts";
+import { instances } from "../instance/state.ts";
 import { mayLive } from "../instance/transitions.ts";
 import { reject, type Decision } from "../kernel/command.ts";
 import { isCloud } from "../kernel/grammar.ts";
 import type { World } from "../kernel/world.ts";
-import type { ConfigureCluster } from "./commands.ts";
-import { ClusterConfigured } from "./events.ts";
-import type { ClusterRow } from "./state.ts";
+import type { ConfigureCluster } from "../cluster/commands.ts";
+import { ClusterConfigured } from "../cluster/events.ts";
+import { clusters, type ClusterRow } from "../cluster/state.ts";
 
 export function decideConfigure(world: World, { id, configuration, replaces }: typeof ConfigureCluster.Type): Decision {
-  const row = world.get<ClusterRow>("cluster", id)?.row;
+  const row = world.get(clusters, id)?.row;
   if (row === undefined)
     return reject("not_found", `there is no cluster ${id} here`, "aether cluster bootstrap --config FILE initialises it");
   if (row.state !== "ready")
@@ -57,6 +57,6 @@ const secretKey = "security.cluster_secret";
 
 /** The vendor was asked for a machine, or is about to be, and has not named one yet. */
 function isMaking(world: World): boolean {
-  for (const { row } of world.all<InstanceRow>("instance")) if (row.id === null && mayLive(row.state)) return true;
+  for (const { row } of world.all(instances)) if (row.id === null && mayLive(row.state)) return true;
   return false;
 }

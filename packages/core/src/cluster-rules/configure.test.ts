@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { parseClusterFile, redactConfiguration } from "../config/cluster-file.ts";
 import { InstanceWanted } from "../instance/events.ts";
 import { clusterId, firstMembers, memberOf, operator, RulesBench } from "../testing/rules-bench.ts";
-import type { ClusterRow } from "./state.ts";
+import type { ClusterRow } from "../cluster/state.ts";
 
 const fixture = (name: string): string => readFileSync(join(import.meta.dirname, "../../../../fixtures/clusters", name), "utf8");
 const stored = (text: string): unknown => {

@@ -3,12 +3,12 @@ import { reject, type Decision } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { InstanceGone } from "../instance/events.ts";
-import type { InstanceRow } from "../instance/state.ts";
+import { instances } from "../instance/state.ts";
 import { mayLive } from "../instance/transitions.ts";
 import { NodeLeft, NodeRecovered, NodeShutdownStarted } from "../node/events.ts";
-import type { NodeRow } from "../node/state.ts";
-import { ClusterRecovered } from "./events.ts";
-import { theCluster } from "./state.ts";
+import { allMembers, type NodeRow } from "../node/state.ts";
+import { ClusterRecovered } from "../cluster/events.ts";
+import { theCluster } from "../cluster/state.ts";
 
 export interface Recovering {
   /** The member number whose disk is left. */
@@ -26,7 +26,7 @@ export interface Recovering {
 
 /** A number above all that this world has minted and all of `known`: those of a membership may be ahead of the rows. */
 export function freshMember(world: World, known: readonly number[]): number {
-  const rows = [...world.all<NodeRow>("node")].flatMap(({ row }) => [row.member, ...row.retired.map(({ member }) => member)]);
+  const rows = allMembers(world).flatMap((row) => [row.member, ...row.retired.map(({ member }) => member)]);
   return Math.max(theCluster(world)?.row.nextMember ?? 1, ...[...rows, ...known].map((member) => member + 1));
 }
 
@@ -40,7 +40,7 @@ export function decideRecover(world: World, r: Recovering): Decision {
     const message = `up to entry ${r.upTo} no cluster was initialised: there is nothing to recover`;
     return reject("not_found", message, "aether cluster bootstrap --config FILE makes one");
   }
-  const rows = [...world.all<NodeRow>("node")].map(({ row }) => row).toSorted((a, b) => a.member - b.member);
+  const rows = allMembers(world);
   const survivor = rows.find(({ member }) => member === r.old);
   if (survivor === undefined) {
     const message = `no node of cluster ${cluster.id} is member ${r.old} as of entry ${r.upTo}`;
@@ -70,7 +70,7 @@ export function decideRecover(world: World, r: Recovering): Decision {
 
 /** Machines of the old cluster are not touched: they may hold what is lost here. `aether cloud orphans` shows them. */
 const releasedInstances = (world: World, upTo: number): readonly DomainEvent[] =>
-  [...world.all<InstanceRow>("instance")]
+  [...world.all(instances)]
     .filter(({ row }) => mayLive(row.state))
     .toSorted((a, b) => (a.id < b.id ? -1 : 1))
     .map(({ id, row: { attempt } }) =>

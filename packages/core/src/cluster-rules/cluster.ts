@@ -1,0 +1,25 @@
+/**
+ * The noun `cluster`; the id is the cluster's name. It has two folders: every noun reads its row, so `cluster` is below them all,
+ * and its rules write the events of members, instances and settings, so this folder is above those.
+ */
+import { defineNoun } from "../kernel/noun.ts";
+import { clusterRules } from "./decide.ts";
+import { clusterEvents } from "../cluster/events.ts";
+import { clusterRowOf, observedOfCluster, restoreCluster } from "../cluster/restore.ts";
+import { clusters, evolveCluster } from "../cluster/state.ts";
+
+export const cluster = defineNoun({
+  ...clusters,
+  events: clusterEvents,
+  commands: clusterRules,
+  evolve: evolveCluster,
+  backup: {
+    folder: "cluster",
+    v: 1,
+    upcast: {},
+    wanted: ({ size }) => ({ size }),
+    observed: observedOfCluster,
+    row: clusterRowOf,
+    restore: restoreCluster,
+  },
+});
