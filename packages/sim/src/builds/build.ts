@@ -4,6 +4,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { compileFunction } from "node:vm";
 import { zstdDecompressSync } from "node:zlib";
+import { scanningWorld } from "@aether/core/testing/full-scan";
 import { levelFeature } from "@aether/node/transport/handshake";
 import * as modules from "./modules.ts";
 
@@ -38,6 +39,12 @@ export function oldBuild(): Build {
   const loaded = { filename: import.meta.filename, exports: {} as typeof modules };
   compileFunction(source, ["module", "require"], { filename: path }).call(undefined, loaded, createRequire(import.meta.url));
   const parts = Object.entries(loaded.exports).map(([name, part]) => [renamed[name] ?? name, part]);
-  old = { ...(Object.fromEntries(parts) as typeof modules), name: commit, features: [] };
+  const released = Object.fromEntries(parts) as typeof modules;
+  // Today's checks read its rows too, with tables and indexes that its world does not know.
+  const openEventStoreOn: Build["openEventStoreOn"] = async (...given) => {
+    const store = await released.openEventStoreOn(...given);
+    return Object.assign(store, { world: scanningWorld(store.world, modules.registry.nouns) });
+  };
+  old = { ...released, openEventStoreOn, name: commit, features: [] };
   return old;
 }

@@ -24,7 +24,7 @@ import type { Plan } from "../plan.ts";
 import { makeStream, type Stream } from "../world/stream.ts";
 import { type Process, World } from "../world/world.ts";
 import { diskEnds } from "../world/names.ts";
-import { rulesOf } from "./rules.ts";
+import { rulesOf, withIndexedSettings } from "./rules.ts";
 import { type Image, type Running, SimNode } from "./node.ts";
 
 export class Cluster {
@@ -94,7 +94,8 @@ export class Cluster {
       if (node?.running) this.#liveness.arrives(node, node.running, envelope);
     };
     this.deviceFaults = this.calmDevice;
-    this.rules = rulesOf(plan.defect === "diceInRules" ? this.stream("dice") : null);
+    const rules = rulesOf(plan.defect === "diceInRules" ? this.stream("dice") : null);
+    this.rules = plan.seed % 2 === 1 ? withIndexedSettings(rules) : rules;
   }
 
   /** It would count the wrong quorum. */

@@ -1,4 +1,5 @@
 /** The product's log and state machine with somebody looking on: what they do is told to the run's history, and done. */
+import { ScanComparison } from "@aether/core/testing/full-scan";
 import {
   type Entry,
   Kind,
@@ -13,6 +14,8 @@ import {
 import type { FileFolder } from "@aether/store/file-folder";
 import type { LogPorts } from "@aether/store/log/start";
 import type { EventStore } from "@aether/store/types";
+import { presentBuild } from "../builds/build.ts";
+import { checkIndexes, scanEveryEntries } from "../checks/indexes.ts";
 import { hold } from "../checks/violation.ts";
 import type { Cluster } from "./cluster.ts";
 import type { SimNode } from "./node.ts";
@@ -145,6 +148,11 @@ export function observedStore(cluster: Cluster, node: SimNode, store: EventStore
     history.digest(member, index, digest);
     world.mix(digest);
   };
+  const comparison = new ScanComparison(cluster.rules.nouns);
+  const scan = (): void => {
+    if (node.build === presentBuild) cluster.observe(() => checkIndexes(comparison, node.name, store));
+  };
+  scan();
   return {
     get applied() {
       return inner.applied;
@@ -156,12 +164,14 @@ export function observedStore(cluster: Cluster, node: SimNode, store: EventStore
       });
       inner.apply(entries, membership);
       cluster.observe(compare);
+      if (entries.some(({ index }) => index % scanEveryEntries === 0)) scan();
     },
     restore: async (m, src: SnapshotStore) => {
       await inner.restore(m, src);
       history.counts.restores += 1;
       world.tell(node.name, `restores the snapshot at ${m.id.index}`);
       cluster.observe(compare);
+      scan();
     },
     snapshot: (src) => inner.snapshot(src),
     onRole: (role) => {

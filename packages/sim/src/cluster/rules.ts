@@ -20,3 +20,14 @@ function withDice(noun: Noun<SettingRow>, dice: Stream): Noun<SettingRow> {
     },
   };
 }
+
+/** Later than any run ends: no controller is woken. */
+const farFutureMs = Date.UTC(2200, 0);
+
+/** Gives settings an index and due times, which the product's have not: they are the rows that change most, and that restores replace. */
+export function withIndexedSettings(rules: Registry): Registry {
+  const textOf = (row: unknown): string => JSON.stringify((row as SettingRow).value);
+  const indexes = { ending: (row: unknown) => textOf(row).slice(-2).split("") };
+  const due = (row: unknown): number | null => (textOf(row).includes("7") ? null : farFutureMs + textOf(row).length);
+  return makeRegistry(rules.nouns.map((noun) => (noun.name === "setting" ? { ...noun, indexes, due } : noun)));
+}

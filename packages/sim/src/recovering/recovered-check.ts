@@ -5,6 +5,7 @@ import { makePlainWorld, type PlainWorld } from "@aether/core/kernel/plain-world
 import type { Registry } from "@aether/core/kernel/registry";
 import type { World } from "@aether/core/kernel/world";
 import type { NodeRow } from "@aether/core/node/state";
+import { ScanComparison } from "@aether/core/testing/full-scan";
 import { applyConfigChange, decodeConfigChange } from "@aether/raft/core/config-change";
 import { type Entry, type EntryId, Kind, type LogView, type Membership } from "@aether/raft/types";
 import { emptyMembership, emptyState } from "@aether/store/events/applied-state";
@@ -13,6 +14,7 @@ import { decodeEntry } from "@aether/store/events/entry-codec";
 import type { Recovered, Unusable } from "@aether/store/recover/recover";
 import type { EventStore } from "@aether/store/types";
 import type { Cluster } from "../cluster/cluster.ts";
+import { checkIndexes } from "../checks/indexes.ts";
 import { hold } from "../checks/violation.ts";
 
 /** The disk that is left, as its own log says. */
@@ -57,6 +59,7 @@ export function checkRecovered(cluster: Cluster, left: LeftDisk, made: Recovered
   const closed = entriesOf(disk.log);
   checkLog(known, closed, made);
   checkWorld(known, closed, rules, made, disk);
+  checkIndexes(new ScanComparison(rules.nouns), left.name, disk.store);
   if (disk.log.first() === 1) checkReplay(closed, rules, disk);
   const whole = known.every(({ index, term }) => history.committed.get(index)?.term === term);
   if (whole) history.digest(made.member.id, upTo, made.state);

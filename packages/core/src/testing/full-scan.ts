@@ -1,0 +1,72 @@
+/** Indexes and due times by reading every row: the reference for the kernel's, with which it shares no code. */
+import { tableName, type Due, type Stored, type Table, type World } from "../kernel/world.ts";
+
+const order = (a: string, b: string): number => (a === b ? 0 : a < b ? -1 : 1);
+
+/** `rows` are asked by the noun's name only, so they may be those of a release that knows no tables. */
+export function scanningWorld(rows: Pick<World, "get" | "all" | "count">, tables: readonly Table[]): World {
+  const by = <R>(table: Table<R> | string, index: string, key: string): readonly Stored<R>[] => {
+    const noun = tableName(table);
+    const keysOf = tables.find(({ name }) => name === noun)?.indexes?.[index];
+    if (keysOf === undefined) throw new Error(`noun ${noun} has no index ${index}`);
+    return [...rows.all<R>(noun)].filter(({ id, row }) => keysOf(row, id).includes(key)).toSorted((a, b) => order(a.id, b.id));
+  };
+  const timed = (): readonly Due[] =>
+    tables
+      .flatMap(({ name: noun, due }) => (due ? [...rows.all(noun)].map(({ id, row }) => ({ noun, id, at: due(row) })) : []))
+      .filter((due): due is Due => due.at !== null)
+      .toSorted((a, b) => a.at - b.at || order(a.noun, b.noun) || order(a.id, b.id));
+  return {
+    get: (table, id) => rows.get(tableName(table), id),
+    all: (table) => rows.all(tableName(table)),
+    count: (table) => rows.count(tableName(table)),
+    by,
+    countBy: (table, index, key) => by(table, index, key).length,
+    due: (now, limit = Infinity) => timed().filter(({ at }, place) => at <= now && place < limit),
+    nextDue: (after = -Infinity) => timed().find(({ at }) => at > after)?.at ?? null,
+  };
+}
+
+/** Compares worlds with a full scan. Each method returns the first difference, or null. */
+export class ScanComparison {
+  readonly #tables: readonly Table[];
+  /** By "noun/index", every key seen so far: a row may be left behind under a key that no row has any more. */
+  readonly #keys = new Map<string, Set<string>>();
+
+  constructor(tables: readonly Table[]) {
+    this.#tables = tables;
+  }
+
+  indexes(world: World): string | null {
+    for (const { name, indexes = {} } of this.#tables) {
+      for (const [index, keysOf] of Object.entries(indexes)) {
+        const keys = this.#keys.get(`${name}/${index}`) ?? new Set();
+        this.#keys.set(`${name}/${index}`, keys);
+        for (const { id, row } of world.all(name)) for (const key of keysOf(row, id)) keys.add(key);
+        for (const key of keys) {
+          const ask = (of: World) => [of.countBy(name, index, key), of.by(name, index, key).map(versionOf)];
+          const difference = this.#compare(world, `${name} by ${index} "${key}"`, ask);
+          if (difference !== null) return difference;
+        }
+      }
+    }
+    return null;
+  }
+
+  dueTimes(world: World): string | null {
+    const all = world.due(Infinity);
+    const middle = all[all.length >> 1]?.at ?? 0;
+    return (
+      this.#compare(world, "all due times", (of) => [of.nextDue(), of.due(Infinity)]) ??
+      this.#compare(world, `due at ${middle}`, (of) => [of.nextDue(middle), of.due(middle), of.due(middle, 2)])
+    );
+  }
+
+  #compare(world: World, question: string, ask: (of: World) => unknown): string | null {
+    const [kept, scanned] = [world, scanningWorld(world, this.#tables)].map((of) => JSON.stringify(ask(of)));
+    return kept === scanned ? null : `${question}: ${kept}, a full scan finds ${scanned}`;
+  }
+}
+
+const versionOf = (stored: Stored | undefined): string =>
+  stored ? `${stored.id} v${stored.version} at ${stored.index}` : "no row";
