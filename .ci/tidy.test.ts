@@ -95,6 +95,7 @@ describe("source files", () => {
         file.startsWith("bench/") ||
         file.startsWith(".ci/") ||
         /^packages\/[a-z]+\/bin\//.test(file) ||
+        /^packages\/core\/src\/[a-z-]+\/testing\/samples\.ts$/.test(file) ||
         file === "packages/cli/src/aether.ts" ||
         file === "packages/node/src/aetherd.ts" ||
         /^packages\/cli\/src\/testing\/(fake-cloud|hosts-lab|hosts-guest)\.ts$/.test(file) ||

@@ -27,7 +27,7 @@ function branches(): readonly { readonly at: string; readonly words: readonly st
 /** Shell code that prints candidates for a value, or nothing for "file", which shells do themselves. */
 const candidates = (completion: Completion | undefined, typed = '"$word"'): string => {
   if (completion === undefined || completion === "file") return "";
-  if (completion === "setting") return `$(aether __complete setting -- ${typed} 2>/dev/null)`;
+  if (completion === "setting" || completion === "thing") return `$(aether __complete ${completion} -- ${typed} 2>/dev/null)`;
   return typeof completion === "string" ? `$(aether __complete ${completion} 2>/dev/null)` : completion.join(" ");
 };
 
@@ -43,6 +43,9 @@ const valueFlags = (): readonly Flag[] =>
     ).values(),
   ].filter((flag) => flag.kind !== "switch");
 
+/** An id follows `node/` at once. zsh has no compopt. */
+const noSpaceAfterSlash = `case "\${COMPREPLY[*]}" in */) compopt -o nospace 2>/dev/null || : ;; esac`;
+
 /** No variable in it is named path: to zsh that is $PATH. */
 function bash(): string {
   const next = branches().map(({ at, words }) => `    ${JSON.stringify(at)}) words=${JSON.stringify(words.join(" "))} ;;`);
@@ -53,7 +56,7 @@ function bash(): string {
   });
   const values = valueFlags().map((flag) => {
     const offer = flag.completion === "file" ? `-f` : `-W "${candidates(flag.completion)}"`;
-    return `    ${namesOf(flag)}) COMPREPLY=($(compgen ${offer} -- "$word")); return ;;`;
+    return `    ${namesOf(flag)}) COMPREPLY=($(compgen ${offer} -- "$word")); ${flag.completion === "thing" ? `${noSpaceAfterSlash}; ` : ""}return ;;`;
   });
   const complete = visible().map((command) => JSON.stringify(command.path.join(" ")));
   return `# aether completion for bash: source <(aether completion bash)
@@ -77,6 +80,7 @@ ${values.join("\n")}
 ${[...next, ...last].join("\n")}
   esac
   COMPREPLY=($(compgen -W "$words" -- "$word"))
+  ${noSpaceAfterSlash}
 }
 complete -F _aether aether
 `;

@@ -10,7 +10,9 @@ import { settingsRoute } from "../settings/setting.ts";
  * Nouns whose things belong to the place: which machines there are, who they are and whether they are on duty. Those of a new cluster are
  * its own, whatever the backup says.
  */
-export const nounsOfThePlace: readonly string[] = ["cluster", "node"];
+export const nounsOfThePlace: readonly string[] = registry.nouns
+  .filter(({ backup }) => backup?.boundToCluster === true)
+  .map(({ name }) => name);
 
 const readers: Readonly<Record<string, (api: Api) => Promise<readonly Stored[]>>> = { setting: readSettings };
 /** Nouns whose rows are read; with those of the place they are all that backups hold. */

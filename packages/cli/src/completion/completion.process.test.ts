@@ -45,6 +45,11 @@ describe("completion in bash", () => {
     expect(tab("aether cluster status -o j")).toEqual(["json"]);
   });
 
+  it("knows the nouns of the registry", () => {
+    expect(tab("aether history restor")).toEqual(["restoration/", "restoration-part/"]);
+    expect(tab("aether events --for no")).toEqual(["node/"]);
+  });
+
   it("asks for names that only files and clusters know", () => {
     expect(tab("aether context use st")).toEqual(["staging"]);
     expect(tab("aether cluster status --context p")).toEqual(["prod"]);

@@ -1,4 +1,5 @@
 /** `aether __complete KIND [TYPED]`: the names that exist, one a line. Whatever goes wrong, it prints less and never fails: it runs on a TAB. */
+import { eventCatalog } from "@aether/core/catalog";
 import { shortCommit } from "../repository/commit-text.ts";
 import type { Api, BackupsAnswer, NodesAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
@@ -13,14 +14,15 @@ const answerMs = 1_000;
 
 export const run: Run = async (call, shell) => {
   try {
-    shell.out((await namesOf(call.arg("kind"), call, shell)).map((name) => `${name}\n`).join(""));
+    shell.out((await namesOf(call.arg("kind"), call.args["typed"] ?? "", call, shell)).map((name) => `${name}\n`).join(""));
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
   }
   return exit.done;
 };
 
-async function namesOf(kind: string, call: Invocation, shell: Shell): Promise<readonly string[]> {
+async function namesOf(kind: string, typed: string, call: Invocation, shell: Shell): Promise<readonly string[]> {
+  if (kind === "thing") return await thingsOf(typed, call, shell);
   if (kind === "context") return (await readContexts(shell.home)).contexts.map(({ name }) => name);
   if (!["node", "setting", "commit"].includes(kind)) return [];
   const connection = await connect(call, shell);
@@ -34,10 +36,19 @@ async function namesOf(kind: string, call: Invocation, shell: Shell): Promise<re
       const { backups } = await connection.api.call<BackupsAnswer>("GET", "/v1/backups?limit=50", options);
       return backups.map(({ commit }) => shortCommit(commit));
     }
-    return await settingKeys(connection.api, call.args["typed"] ?? "");
+    return await settingKeys(connection.api, typed);
   } finally {
     connection.close();
   }
+}
+
+/** NOUN/ID: every noun, and after the slash the ids of those that can be listed. */
+async function thingsOf(typed: string, call: Invocation, shell: Shell): Promise<readonly string[]> {
+  const prefixes = [...new Set(Array.from(eventCatalog.values(), ({ noun }) => `${noun}/`))];
+  const prefix = prefixes.find((each) => typed.startsWith(each));
+  if (prefix === undefined) return prefixes;
+  const ids = await namesOf(prefix.slice(0, -1), typed.slice(prefix.length), call, shell);
+  return ids.map((id) => prefix + id);
 }
 
 function settingKeys(api: Api, prefix: string): Promise<readonly string[]> {

@@ -20,7 +20,7 @@ export const logCommands: readonly CommandSpec[] = [
       { name: "last", kind: "integer", placeholder: "N", about: "begin with the newest N entries" },
       { name: "since", kind: "text", placeholder: "TIME", about: "begin at a time: 10m, 2d, '2026-11-21 12:00' (UTC)" },
       { name: "follow", short: "f", kind: "switch", about: "go on as entries commit, until Ctrl-C" },
-      { name: "for", kind: "text", placeholder: "THING", about: "only about this thing, node/n2" },
+      { name: "for", kind: "text", placeholder: "THING", about: "only about this thing, node/n2", completion: "thing" },
       { name: "limit", kind: "integer", placeholder: "N", about: "at most so many entries, the oldest first" },
     ],
     outputs: tableAndJson,
@@ -33,7 +33,7 @@ export const logCommands: readonly CommandSpec[] = [
       { line: "aether history node/n2", about: "its whole life" },
       { line: "aether history setting/cpu_warning -o json", about: "one entry a line" },
     ],
-    args: [{ name: "thing", about: "NOUN/ID: node/n2, setting/cpu_warning, cluster/local" }],
+    args: [{ name: "thing", about: "NOUN/ID: node/n2, setting/cpu_warning, cluster/local", completion: "thing" }],
     flags: [
       from,
       { name: "limit", kind: "integer", placeholder: "N", about: "at most so many entries, the oldest first" },

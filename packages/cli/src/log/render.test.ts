@@ -19,6 +19,16 @@ describe("entries for people", () => {
     );
   });
 
+  it("show times as dates, and leave out the events of another noun with the same id", () => {
+    const events = [
+      { type: "OperatorAdded", v: 1, id: "n1", until: entry.at },
+      { type: "NodeLost", v: 1, id: "n1" },
+      { type: "OfANewerRelease", v: 1, id: "n1" },
+    ];
+    const text = renderEntry({ ...entry, kind: "events", events }, painter(false), "operator/n1");
+    expect(text).toMatch(/OperatorAdded n1 {2}until=2026-11-21 13:00:05\s+OfANewerRelease n1\n$/);
+  });
+
   it("keep a value with line ends and terminal codes on the event's own line, as text", () => {
     const event = { type: "SettingChanged", v: 1, id: "motto", value: "one\ntwo\u001B[2J" };
     expect(renderEntry({ ...entry, kind: "events", events: [event] }, painter(false))).toBe(

@@ -1,4 +1,5 @@
 /** Entries for people: one line for each event, and one for an entry of consensus, which has none. */
+import { eventCatalog } from "@aether/core/catalog";
 import type { EntryAnswer } from "../context/api.ts";
 import { momentText } from "../shell/moment.ts";
 import { printable } from "../shell/printable.ts";
@@ -14,22 +15,29 @@ export function renderEntry(entry: EntryAnswer, paint: Paint, thing?: string): s
   const when = entry.at === 0 ? "-".padEnd(19) : momentText(entry.at);
   const head = `${String(entry.index).padStart(7)}  ${paint("dim", when)}  ${entry.actor.padEnd(18)}  `;
   if (entry.events.length === 0) return `${head}${paint("dim", printable(entry.cause))}\n`;
-  const about = entry.events.filter((event) => thing === undefined || event.id === thing.slice(thing.indexOf("/") + 1));
+  const about = entry.events.filter((event) => thing === undefined || isAbout(event, thing));
   const shown = about.length === 0 ? entry.events : about;
   const indent = " ".repeat(7 + 2 + when.length + 2 + Math.max(18, entry.actor.length) + 2);
   return shown.map((event, at) => `${at === 0 ? head : indent}${renderEvent(event, paint)}\n`).join("");
 }
 
+/** An event of a newer release has no known noun, and counts by its id alone. */
+function isAbout({ type, id }: EntryAnswer["events"][number], thing: string): boolean {
+  const noun = eventCatalog.get(type)?.noun ?? thing.slice(0, thing.indexOf("/"));
+  return thing === `${noun}/${id}`;
+}
+
 function renderEvent(event: EntryAnswer["events"][number], paint: Paint): string {
   const { type, v: _version, id, ...fields } = event;
   const said = Object.entries(fields).filter(([, value]) => value !== "");
-  const shown = said.map(([key, value]) => `${key}=${fieldText(key, value)}`);
+  const times = eventCatalog.get(type)?.times ?? [];
+  const shown = said.map(([key, value]) => `${key}=${fieldText(value, times.includes(key))}`);
   const text = printable(shown.join(" "));
   const cut = text.length > fieldsMax ? `${text.slice(0, fieldsMax)}…` : text;
   return `${paint("bold", type)} ${id}${cut === "" ? "" : `  ${paint("dim", cut)}`}`;
 }
 
-function fieldText(key: string, value: unknown): string {
-  if (key === "until" && typeof value === "number") return momentText(value);
+function fieldText(value: unknown, isTime: boolean): string {
+  if (isTime && typeof value === "number") return momentText(value);
   return typeof value === "string" ? value : JSON.stringify(value);
 }

@@ -6,7 +6,7 @@ import type { Shell } from "./shell.ts";
 export type FlagKind = "switch" | "text" | "integer" | "duration";
 
 /** What a shell may offer for a value; the first four ask the cluster or the operator's files. */
-export type Completion = "node" | "setting" | "context" | "commit" | "file" | readonly string[];
+export type Completion = "node" | "setting" | "thing" | "context" | "commit" | "file" | readonly string[];
 
 export interface Flag {
   readonly name: string;

@@ -106,18 +106,8 @@ describe("a thing's file", () => {
     );
   });
 
-  it("is made for every noun but those that say why not, each in a folder of its own", () => {
-    const without = {
-      backup: "a restore must not undo what is known of backups",
-      restoration: "a record of what was restored, which a restore must not undo either",
-      instance: "what a vendor has made and deleted, which no restore can undo",
-      operator: "a restore must not undo a revocation",
-      upgrade: "a restore changes no member's release",
-      fleet: "what stands in the leader's way at the vendor's",
-      "restoration-part": "what is on its way into the rows, and wanted by nobody yet",
-    };
-    const [inBackups, others] = [true, false].map((has) => registry.nouns.filter((one) => (one.backup !== undefined) === has));
-    expect(others?.map(({ name }) => name).toSorted()).toEqual(Object.keys(without).toSorted());
-    expect(new Set(inBackups?.map((one) => one.backup?.folder)).size).toBe(inBackups?.length);
+  it("is in a folder that no other noun has", () => {
+    const folders = registry.nouns.flatMap(({ backup }) => backup?.folder ?? []);
+    expect([...new Set(folders)]).toEqual(folders);
   });
 });

@@ -15,6 +15,7 @@ export const cluster = defineNoun({
   evolve: evolveCluster,
   backup: {
     folder: "cluster",
+    boundToCluster: true,
     v: 1,
     upcast: {},
     wanted: ({ size }) => ({ size }),

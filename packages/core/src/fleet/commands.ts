@@ -5,8 +5,18 @@ import { FleetArea, reconciled, targetsWanted, troubled } from "./events.ts";
 
 const member = { roles: ["member"], id: ClusterName } as const;
 
-export const RaiseInstanceCondition = defineCommand({ ...member, type: "RecordTrouble", fields: troubled });
-export const ResolveInstanceCondition = defineCommand({ ...member, type: "MendTrouble", fields: { area: FleetArea } });
+export const RaiseInstanceCondition = defineCommand({
+  ...member,
+  type: "RaiseInstanceCondition",
+  formerly: { type: "RecordTrouble", until: 3 },
+  fields: troubled,
+});
+export const ResolveInstanceCondition = defineCommand({
+  ...member,
+  type: "ResolveInstanceCondition",
+  formerly: { type: "MendTrouble", until: 3 },
+  fields: { area: FleetArea },
+});
 export const WantTargets = defineCommand({ ...member, type: "WantTargets", fields: targetsWanted });
 /** Refused: `stale` when others are wanted by now. */
 export const RecordTargets = defineCommand({ ...member, type: "RecordTargets", fields: reconciled });

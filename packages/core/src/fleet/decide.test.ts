@@ -5,7 +5,7 @@ import { fleetOf } from "./state.ts";
 
 const n1 = memberOf("n1");
 const trouble = (area: string, code: string, requestId = "r-1"): Command => ({
-  type: "RecordTrouble",
+  type: "RaiseInstanceCondition",
   id: "home",
   area,
   tag: "Auth",
@@ -17,16 +17,18 @@ const trouble = (area: string, code: string, requestId = "r-1"): Command => ({
 describe("what stands in the leader's way", () => {
   it("is said once for each reason, whatever the request was called, until it is mended", () => {
     const b = readyCluster(3);
-    expect(b.outcome(trouble("credentials", "a"), n1)).toEqual(["FleetTroubled"]);
+    expect(b.outcome(trouble("credentials", "a"), n1)).toEqual(["InstanceConditionRaised"]);
     expect(b.outcome(trouble("credentials", "a", "r-2"), n1)).toEqual([]);
-    expect(b.outcome(trouble("load_balancer", "a"), n1)).toEqual(["FleetTroubled"]);
-    expect(b.outcome(trouble("credentials", "b"), n1)).toEqual(["FleetTroubled"]);
+    expect(b.outcome(trouble("load_balancer", "a"), n1)).toEqual(["InstanceConditionRaised"]);
+    expect(b.outcome(trouble("credentials", "b"), n1)).toEqual(["InstanceConditionRaised"]);
     expect(fleetOf(b.world).troubles.map(({ area, code }) => [area, code])).toEqual([
       ["load_balancer", "a"],
       ["credentials", "b"],
     ]);
-    expect(b.outcome({ type: "MendTrouble", id: "home", area: "credentials" }, n1)).toEqual(["FleetMended"]);
-    expect(b.outcome({ type: "MendTrouble", id: "home", area: "credentials" }, n1)).toEqual([]);
+    expect(b.outcome({ type: "ResolveInstanceCondition", id: "home", area: "credentials" }, n1)).toEqual([
+      "InstanceConditionResolved",
+    ]);
+    expect(b.outcome({ type: "ResolveInstanceCondition", id: "home", area: "credentials" }, n1)).toEqual([]);
     expect(fleetOf(b.world).troubles).toHaveLength(1);
     expect(b.outcome({ ...trouble("credentials", "a"), id: "away" }, n1)).toBe("not_found");
   });

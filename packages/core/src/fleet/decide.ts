@@ -20,14 +20,14 @@ export function decideTrouble(world: World, command: typeof commands.RaiseInstan
   const { id, area, tag, code, requestId, message } = command;
   const known = fleetOf(world).troubles.find((one) => one.area === area);
   if (known !== undefined && known.tag === tag && known.code === code) return nothing;
-  return { events: [events.FleetTroubled.of(id, { area, tag, code, requestId, message })] };
+  return { events: [events.InstanceConditionRaised.of(id, { area, tag, code, requestId, message })] };
 }
 
 export function decideMend(world: World, { id, area }: typeof commands.ResolveInstanceCondition.Type): Decision {
   const wrong = elsewhere(world, id);
   if (wrong !== null) return wrong;
   if (!fleetOf(world).troubles.some((one) => one.area === area)) return nothing;
-  return { events: [events.FleetMended.of(id, { area })] };
+  return { events: [events.InstanceConditionResolved.of(id, { area })] };
 }
 
 export function decideTargets(world: World, { id, balancer, targets }: typeof commands.WantTargets.Type): Decision {

@@ -18,8 +18,20 @@ export const troubled = {
   message: diagnostic(1_024),
 } as const;
 /** Recorded once for each new reason; what can be tried again is. */
-export const FleetTroubled = defineEvent({ type: "FleetTroubled", v: 1, level: 1, fields: troubled });
-export const FleetMended = defineEvent({ type: "FleetMended", v: 1, level: 1, fields: { area: FleetArea } });
+export const InstanceConditionRaised = defineEvent({
+  type: "InstanceConditionRaised",
+  formerly: { type: "FleetTroubled", until: 3 },
+  v: 1,
+  level: 1,
+  fields: troubled,
+});
+export const InstanceConditionResolved = defineEvent({
+  type: "InstanceConditionResolved",
+  formerly: { type: "FleetMended", until: 3 },
+  v: 1,
+  level: 1,
+  fields: { area: FleetArea },
+});
 
 const target = Schema.Struct({ node: NodeName, instance: text(512) });
 const targets = Schema.Array(target).check(Schema.isMaxLength(sizeMax * 2, { expected: `at most ${sizeMax * 2} targets` }));
@@ -30,5 +42,5 @@ export const TargetsWanted = defineEvent({ type: "TargetsWanted", v: 1, level: 1
 export const reconciled = { request: Index, added: Index, removed: Index } as const;
 export const TargetsReconciled = defineEvent({ type: "TargetsReconciled", v: 1, level: 1, fields: reconciled });
 
-export const fleetEvents = [FleetTroubled, FleetMended, TargetsWanted, TargetsReconciled];
+export const fleetEvents = [InstanceConditionRaised, InstanceConditionResolved, TargetsWanted, TargetsReconciled];
 export type FleetEvent = EventOf<(typeof fleetEvents)[number]>;

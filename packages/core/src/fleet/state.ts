@@ -50,12 +50,12 @@ export function fleetOf(world: World): FleetRow {
 export function evolveFleet(before: FleetRow | undefined, event: FleetEvent, { index, at }: EventContext): FleetRow {
   const row = before ?? empty;
   switch (event.type) {
-    case "FleetTroubled": {
+    case "InstanceConditionRaised": {
       const { area, tag, code, requestId, message } = event;
       const others = row.troubles.filter((one) => one.area !== area);
       return { ...row, troubles: [...others, { area, tag, code, requestId, message, index, at }] };
     }
-    case "FleetMended":
+    case "InstanceConditionResolved":
       return { ...row, troubles: row.troubles.filter((one) => one.area !== event.area) };
     case "TargetsWanted": {
       const { balancer, targets } = event;

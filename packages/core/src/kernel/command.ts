@@ -1,4 +1,4 @@
-import type { DomainEvent, Identity, Role } from "./event.ts";
+import type { DomainEvent, FieldSummary, FormerName, Identity, Role } from "./event.ts";
 import type { World } from "./world.ts";
 
 /** A request to change thing `<noun>/<id>`. `ifVersion` makes it conditional; a mismatch is the rejection `stale`. */
@@ -65,6 +65,8 @@ export interface CommandType<C extends Command = Command> {
   readonly type: string;
   /** Roles that may issue it. Everyone else is refused as forbidden: default deny. */
   readonly roles: readonly Role[];
+  readonly fields?: readonly FieldSummary[];
+  readonly formerly?: FormerName | undefined;
   /** Parses unknown input, once, at the edge. Returns the typed command or the rejection `invalid`. */
   readonly parse: (input: unknown) => C | Rejection;
   readonly decide: Decide<C>;

@@ -4,6 +4,7 @@
  */
 import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
+import * as SchemaAST from "effect/SchemaAST";
 import * as SchemaIssue from "effect/SchemaIssue";
 import {
   reject,
@@ -14,8 +15,8 @@ import {
   type Decision,
   type Rejection,
 } from "./command.ts";
-import type { DomainEvent, Role } from "./event.ts";
-import { truncated, Version } from "./fields.ts";
+import type { DomainEvent, FieldSummary, FormerName, Role } from "./event.ts";
+import { Timestamp, truncated, Version } from "./fields.ts";
 import type { EventType } from "./noun.ts";
 import type { World } from "./world.ts";
 
@@ -66,6 +67,7 @@ export class InvalidCommand extends Error {
 interface CommandDeclaration<F extends Fields, T extends string> {
   readonly type: T;
   readonly roles: readonly Role[];
+  readonly formerly?: FormerName;
   /** The Schema of the thing's id. */
   readonly id: Schema.Codec<string, string>;
   /** All others besides type and ifVersion. */
@@ -94,8 +96,8 @@ export function defineCommand(
   o: CommandDeclaration<Fields, string> & { readonly decide?: Decide<Command> },
 ): CommandType | Omit<DefinedCommand<Fields>, "Type"> {
   const { type, roles, fields } = o;
-  const schema = Schema.Struct({ type: Schema.Literal(type), id: o.id, ifVersion: Schema.optional(Version), ...fields });
-  const decode = Schema.decodeUnknownResult(schema as Schema.Codec<Command, unknown>, strict);
+  const schema = Schema.Struct({ type: typeField(o), id: o.id, ifVersion: Schema.optional(Version), ...fields });
+  const decode = Schema.decodeUnknownResult(schema, strict);
   const known = ["id", "ifVersion", ...Object.keys(fields)].join(", ");
   const refusal = (issue: SchemaIssue.Issue): Rejection => {
     const faults = faultsOf(issue);
@@ -113,7 +115,14 @@ export function defineCommand(
     if (Result.isSuccess(result)) return result.success;
     throw new InvalidCommand(refusal(result.failure.issue));
   };
-  const decidedBy = (decide: Decide<Command>): CommandType => ({ type, roles, parse, decide });
+  const decidedBy = (decide: Decide<Command>): CommandType => ({
+    type,
+    roles,
+    fields: summaryOf(fields),
+    formerly: o.formerly,
+    parse,
+    decide,
+  });
   return o.decide === undefined ? { type, roles, parse, of, decidedBy } : decidedBy(o.decide);
 }
 
@@ -131,15 +140,19 @@ export function defineEvent<const F extends Fields, const T extends string = str
   readonly v: number;
   readonly level: number;
   readonly fields: F;
+  /** `level` stays that of the former name. */
+  readonly formerly?: FormerName;
   readonly upcast?: EventType["upcast"];
 }): DefinedEvent<F, T> {
   const { type, v, level } = o;
-  const schema = Schema.Struct({ type: Schema.Literal(type), v: Schema.Literal(v), id: Schema.String, ...o.fields });
+  const schema = Schema.Struct({ type: typeField(o), v: Schema.Literal(v), id: Schema.String, ...o.fields });
   const decode = Schema.decodeUnknownResult(schema as Schema.Codec<DomainEvent, unknown>, strict);
   return {
     type,
     v,
     level,
+    fields: summaryOf(o.fields),
+    formerly: o.formerly,
     Type: undefined as never,
     upcast: o.upcast ?? {},
     parse: (input) => {
@@ -150,3 +163,14 @@ export function defineEvent<const F extends Fields, const T extends string = str
     of: (id, payload) => ({ type, v, id, ...payload }),
   };
 }
+
+/** Either name is taken and kept: a command may be forwarded to a leader that knows only the former one. */
+const typeField = ({ type, formerly }: { readonly type: string; readonly formerly?: FormerName }) =>
+  formerly === undefined ? Schema.Literal(type) : Schema.Literals([type, formerly.type]);
+
+const summaryOf = (fields: Fields): readonly FieldSummary[] =>
+  Object.entries(fields).map(([name, field]) => ({
+    name,
+    isOptional: SchemaAST.isOptional(field.ast),
+    isTime: field === Timestamp,
+  }));

@@ -19,6 +19,25 @@ export interface DomainEvent {
   readonly [field: string]: unknown;
 }
 
+/** A field of a command or an event, as references and displays need it. */
+export interface FieldSummary {
+  readonly name: string;
+  readonly isOptional: boolean;
+  readonly isTime: boolean;
+}
+
+/** The name that an event or a command had before. It is read for ever, and written while the cluster is below feature level `until`. */
+export interface FormerName {
+  readonly type: string;
+  readonly until: number;
+}
+
+/** The name under which a cluster of this feature level writes it. */
+export const nameAtLevel = (
+  { type, formerly }: { readonly type: string; readonly formerly?: FormerName | undefined },
+  level: number,
+): string => (formerly !== undefined && level < formerly.until ? formerly.type : type);
+
 /** Names one request for exactly-once: the same (client, id) gets the first answer again. */
 export interface RequestId {
   readonly client: string;

@@ -79,3 +79,6 @@ export const jsonOf = (bytesMax: number, levelsMax: number) =>
 export const Json = jsonOf(jsonBytesMax, 64);
 
 export const Version = between(0, Number.MAX_SAFE_INTEGER);
+
+/** Unix milliseconds, up to the end of the year 9999. `aether events` shows a required top-level field of this Schema as a date. */
+export const Timestamp = between(0, 253_402_300_799_000);

@@ -1,6 +1,6 @@
 import type { CommandType, Rejection } from "./command.ts";
 import type { Controller } from "./controller.ts";
-import type { DomainEvent, EventContext } from "./event.ts";
+import type { DomainEvent, EventContext, FieldSummary, FormerName } from "./event.ts";
 import type { Table, World } from "./world.ts";
 
 /**
@@ -13,6 +13,8 @@ export interface EventType {
   /** Feature level from which it may be written. */
   readonly level: number;
   readonly upcast: Readonly<Record<number, (old: DomainEvent) => DomainEvent>>;
+  readonly fields?: readonly FieldSummary[];
+  readonly formerly?: FormerName | undefined;
   /** Parses a current-version event read from outside (an import, a test); the log's own bytes are trusted. */
   readonly parse: (input: unknown) => DomainEvent;
 }
@@ -21,6 +23,8 @@ export interface EventType {
 export interface BackupFacet<R = unknown> {
   /** Where its files are, e.g. "settings". */
   readonly folder: string;
+  /** Its things describe this cluster's own machines or identity: a new cluster made from the backup does not take them over. */
+  readonly boundToCluster?: true;
   /** Version of the form that {@link wanted} has, from 1. */
   readonly v: number;
   /** `upcast[n]` turns what was wanted in form n into form n+1: backups of every earlier form can be restored. */
@@ -71,4 +75,29 @@ type TypedEventType = EventType & { readonly Type: DomainEvent };
  * the store hands a noun only its own rows and events.
  */
 export const defineNoun = <R, D extends TypedEventType>(noun: NounDeclaration<R, D>): Noun<R> & Noun =>
-  noun as unknown as Noun<R> & Noun;
+  withFormerNames(noun as unknown as Noun) as Noun<R> & Noun;
+
+/** A former name is an event type of its own, so readers of the log see what was written. The noun's functions see today's name only. */
+function withFormerNames(noun: Noun): Noun {
+  const names = new Map(noun.events.flatMap(({ type, formerly }) => (formerly === undefined ? [] : [[formerly.type, type]])));
+  if (names.size === 0) return noun;
+  const renamed = (event: DomainEvent): DomainEvent => ({ ...event, type: names.get(event.type) ?? event.type });
+  const { evolve, expand } = noun;
+  return {
+    ...noun,
+    events: noun.events.flatMap(underEachName),
+    evolve: (row, event, context) => evolve(row, renamed(event), context),
+    ...(expand && { expand: (event, world) => expand(renamed(event), world) }),
+  };
+}
+
+function underEachName(event: EventType): readonly EventType[] {
+  const { formerly, ...rest } = event;
+  if (formerly === undefined) return [event];
+  // The builds that need the former name could not read a later version under it.
+  if (event.v !== 1) throw new Error(`${event.type} has a former name and must stay at version 1: define a new event instead`);
+  return [
+    { ...event, level: formerly.until },
+    { ...rest, type: formerly.type },
+  ];
+}

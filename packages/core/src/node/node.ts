@@ -12,6 +12,7 @@ export const node = defineNoun({
   evolve: evolveNode,
   backup: {
     folder: "nodes",
+    boundToCluster: true,
     v: 1,
     upcast: {},
     wanted: wantedOfNode,

@@ -1,15 +1,14 @@
 /** What happens to the people who may use a cluster. `until` is in Unix milliseconds. */
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
-import { between, Index, text } from "../kernel/fields.ts";
+import { between, Index, text, Timestamp } from "../kernel/fields.ts";
 import { daysMax, personRoles } from "./state.ts";
 
 export const PersonRole = Schema.Literals(personRoles).annotate({ expected: personRoles.join(" or ") });
 export const Days = between(1, daysMax);
 export const RevocationReason = text(512);
-/** The last moment that a certificate can state (RFC 5280, 4.1.2.5): the end of the year 9999. */
-const untilMax = 253_402_300_799_000;
-export const certificateFields = { role: PersonRole, issue: Index, until: between(0, untilMax) };
+/** A certificate can state no later time than a timestamp can (RFC 5280, 4.1.2.5). */
+export const certificateFields = { role: PersonRole, issue: Index, until: Timestamp };
 
 /** A certificate is issued under this name, and replaces all earlier ones. */
 export const OperatorAdded = defineEvent({

@@ -3,7 +3,7 @@ import { theCluster } from "../cluster/state.ts";
 import { reject, type CommandType, type Decision, type Rejection } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import { jsonEqual } from "../kernel/json.ts";
-import type { Registry } from "../kernel/registry.ts";
+import { asWritten, type Registry } from "../kernel/registry.ts";
 import type { Stored, World } from "../kernel/world.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
@@ -14,6 +14,7 @@ import { partId, partOf, restorationParts, restorations, type RestorationRow } f
 /** Rows of restorations that are kept, the newest. */
 export const restorationsMax = 20;
 
+const levelOf = (world: World): number => theCluster(world)?.row.featureLevel ?? 1;
 const nothing: Decision = { events: [] };
 
 /** One at a time: a restoration that begins takes the place of one that was not applied. */
@@ -62,7 +63,7 @@ export function decideStage(registry: Registry, world: World, command: typeof co
   for (const wish of command.things) {
     const made = factsOf(registry, world, wish);
     if ("rejected" in made) return made;
-    facts.push(...made.facts);
+    facts.push(...made.facts.map((fact) => asWritten(registry, fact, () => levelOf(world))));
     things.push(made.thing);
   }
   const tooNew = beyondLevel(registry, world, facts);
@@ -92,7 +93,7 @@ function factsOf(
 
 /** As for events that are in an entry: a member of an older build could not read them. */
 function beyondLevel(registry: Registry, world: World, facts: readonly DomainEvent[]): Rejection | null {
-  const reached = theCluster(world)?.row.featureLevel ?? 1;
+  const reached = levelOf(world);
   const beyond = facts.find(({ type }) => (registry.event(type)?.level ?? Number.POSITIVE_INFINITY) > reached);
   if (beyond === undefined) return null;
   const message = `${beyond.type} needs a feature level above ${reached}, which the cluster is at`;

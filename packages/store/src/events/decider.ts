@@ -5,12 +5,12 @@
  * for each other. A decision that appends nothing (a refusal by the rules, or "already so") is an observation of that
  * same state: it is answered only when what it was based on has committed and a quorum has confirmed this leader.
  */
-import { hash } from "node:crypto";
+import { theCluster } from "@aether/core/cluster/state";
 import { isRejection, reject } from "@aether/core/kernel/command";
 import type { Command, CommandType, Rejection } from "@aether/core/kernel/command";
-import type { DomainEvent, EntryPayload, RecordedRequest } from "@aether/core/kernel/event";
+import { nameAtLevel, type DomainEvent, type EntryPayload, type RecordedRequest } from "@aether/core/kernel/event";
 import type { Noun } from "@aether/core/kernel/noun";
-import type { Registry } from "@aether/core/kernel/registry";
+import { asWritten, namesOf, type Registry } from "@aether/core/kernel/registry";
 import type { World } from "@aether/core/kernel/world";
 import { invariant } from "@aether/raft/errors";
 import type { Index, Refusal, Role, Term } from "@aether/raft/types";
@@ -18,6 +18,7 @@ import type { Answer, ConsensusPort, EventStoreOptions, Submission } from "../ty
 import type { AppliedState } from "./applied-state.ts";
 import { nounOf } from "./applied-state.ts";
 import { EntryTooLarge, encodeEntry } from "./entry-codec.ts";
+import { fingerprintOf } from "./fingerprint.ts";
 import { InFlight } from "./in-flight.ts";
 import type { Pending } from "./in-flight.ts";
 import { Observations } from "./observations.ts";
@@ -53,6 +54,7 @@ export class Decider {
   private at = 0;
   /** Index of the own entry in flight whose events stand for others, 0 when there is none. */
   private expanding: Index = 0;
+  private readonly level = (): number => (this.parts.options.featureLevel ?? clusterFeatureLevel)(this.overlay);
 
   constructor(parts: DeciderParts) {
     this.parts = parts;
@@ -62,7 +64,8 @@ export class Decider {
       () => this.role.leader,
       () => parts.state().applied.index,
     );
-    for (const noun of parts.registry.nouns) for (const type of noun.commands) this.commands.set(type.type, { noun, type });
+    for (const noun of parts.registry.nouns)
+      for (const type of noun.commands) for (const name of namesOf(type)) this.commands.set(name, { noun, type });
   }
 
   attach(port: ConsensusPort): void {
@@ -82,7 +85,7 @@ export class Decider {
       done(this.refused(refusal ?? unknownCommand(s.command)));
       return;
     }
-    const fingerprint = s.request === null ? "" : fingerprintOf(s.command);
+    const fingerprint = s.request === null ? "" : fingerprintOf(s.command, known.type);
     if (s.request !== null && this.answered(s, fingerprint, done)) return;
     this.decide(s, known, fingerprint, done);
   }
@@ -216,25 +219,27 @@ export class Decider {
       this.observe({ ok: true, index, version, changed: false, replayed: false, ...answer }, done);
       return;
     }
-    const tooNew = this.tooNew(decision.events);
+    const events = decision.events.map((event) => asWritten(this.parts.registry, event, this.level));
+    const tooNew = this.tooNew(events);
     if (tooNew !== null) {
       this.observe(this.refused(tooNew), done);
       return;
     }
-    this.propose(s, noun, { at, fingerprint, events: decision.events, answer: decision.answer }, done);
+    const cause = type.formerly === undefined ? type.type : nameAtLevel(type, this.level());
+    this.propose(s, noun, { at, cause, fingerprint, events, answer: decision.answer }, done);
   }
 
   private propose(
     s: Submission,
     noun: Noun,
-    made: { at: number; fingerprint: string; events: readonly DomainEvent[]; answer: unknown },
+    made: { at: number; cause: string; fingerprint: string; events: readonly DomainEvent[]; answer: unknown },
     done: Done,
   ): void {
     const { command, actor } = s;
     const version = this.versionAfter(noun.name, command.id, made.events, { at: made.at, actor });
     const request: RecordedRequest | null =
       s.request === null ? null : { ...s.request, fingerprint: made.fingerprint, version, answer: made.answer };
-    const payload: EntryPayload = { at: made.at, actor, cause: command.type, request, events: made.events };
+    const payload: EntryPayload = { at: made.at, actor, cause: made.cause, request, events: made.events };
     const small = made.answer === undefined || packValue(made.answer).length <= answerBytesMax;
     invariant(small, `the answer of ${command.type} has at most ${answerBytesMax} bytes`);
     let bytes: Uint8Array;
@@ -314,7 +319,7 @@ export class Decider {
       invariant(type !== undefined && type.v === event.v, `${event.type} v${event.v} is decided in its registered version`);
       // no cluster is below the first level, so most events need no look at the cluster's row
       if (type.level <= firstLevel) continue;
-      const level = (this.parts.options.featureLevel ?? clusterFeatureLevel)(this.overlay);
+      const level = this.level();
       if (type.level > level) {
         const hint = "once every member runs the new version: aether cluster upgrade --finalize";
         return reject("feature_level", `${event.type} needs feature level ${type.level}, the cluster is at ${level}`, hint);
@@ -362,13 +367,6 @@ const replay = (r: Remembered): Answer => ({
   ...(r.answer === undefined ? {} : { answer: r.answer }),
 });
 
-/** The same command gives the same text; the order of its top-level fields does not matter. 96 bits. */
-function fingerprintOf(command: Command): string {
-  const fields = Object.entries(command).filter(([, value]) => value !== undefined);
-  fields.sort(([a], [b]) => (a < b ? -1 : 1));
-  return hash("sha256", packValue(fields), "base64url").slice(0, 16);
-}
-
 function refusalOf(why: Refusal): Rejection {
   switch (why) {
     case "uncommittedQuota":
@@ -390,9 +388,4 @@ function refusalOf(why: Refusal): Rejection {
 const firstLevel = 1;
 
 /** `featureLevel` of the cluster's row; the first before there is one. */
-function clusterFeatureLevel(world: World): number {
-  for (const { row } of world.all<{ readonly featureLevel?: unknown }>("cluster")) {
-    if (typeof row.featureLevel === "number") return row.featureLevel;
-  }
-  return firstLevel;
-}
+const clusterFeatureLevel = (world: World): number => theCluster(world)?.row.featureLevel ?? firstLevel;

@@ -46,8 +46,16 @@ if (process.env["AETHER_GOLDEN"] === "add") addMissing();
 describe("golden events", () => {
   it("exist for every event type in every version, and every sample is one", () => {
     const missing = wanted.filter(({ type, v }) => !existsSync(fileOf(type, v))).map(({ type, v }) => `${type} v${v}`);
-    expect(missing, "add a line to testing/golden-samples.ts and run this test once with AETHER_GOLDEN=add").toEqual([]);
+    expect(missing, "add a line to the noun's testing/samples.ts and run this test once with AETHER_GOLDEN=add").toEqual([]);
     for (const event of goldenSamples) expect(registry.event(event.type)?.parse(event)).toEqual(event);
+  });
+
+  it("are what today's constructors make of the samples", () => {
+    expect(goldenSamples.map(({ type }) => type).toSorted()).toEqual(types.map(({ type }) => type).toSorted());
+    for (const event of goldenSamples) {
+      const { hex } = JSON.parse(readFileSync(fileOf(event.type, event.v), "utf8")) as Golden;
+      expect(Buffer.from(encodeEntry(entryOf(event))).toString("hex"), event.type).toBe(hex);
+    }
   });
 
   it("are of no type that was given up: events are forever", () => {

@@ -1,0 +1,8 @@
+/** One event of each type. Their golden bytes are in fixtures/events. */
+import * as events from "../events.ts";
+
+export const samples = [
+  events.OperatorAdded.of("oncall", { role: "operator", issue: 1, until: 1_826_797_500_000, renews: true }),
+  events.CertificateRecorded.of("viewer", { role: "viewer", issue: 0, until: 1_826_797_500_000 }),
+  events.OperatorRevoked.of("oncall", { reason: "laptop lost" }),
+];
