@@ -55,8 +55,9 @@ function bash(): string {
     return `    ${JSON.stringify(command.path.join(" "))}) words="${flags.join(" ")} ${args}" ;;`;
   });
   const values = valueFlags().map((flag) => {
+    const after = flag.completion === "thing" ? `${noSpaceAfterSlash}; ` : "";
     const offer = flag.completion === "file" ? `-f` : `-W "${candidates(flag.completion)}"`;
-    return `    ${namesOf(flag)}) COMPREPLY=($(compgen ${offer} -- "$word")); ${flag.completion === "thing" ? `${noSpaceAfterSlash}; ` : ""}return ;;`;
+    return `    ${namesOf(flag)}) COMPREPLY=($(compgen ${offer} -- "$word")); ${after}return ;;`;
   });
   const complete = visible().map((command) => JSON.stringify(command.path.join(" ")));
   return `# aether completion for bash: source <(aether completion bash)

@@ -1,7 +1,8 @@
 /** Reads a command line, loads the one command that it names, and answers with its exit code. */
+import { InvalidCommand } from "@aether/core/kernel/command";
 import { commands, groups } from "./commands.ts";
 import type { CommandSpec } from "./shell/command.ts";
-import { exit, Failure } from "./shell/failure.ts";
+import { exit, Failure, refused } from "./shell/failure.ts";
 import { machineFault } from "./shell/machine-fault.ts";
 import { parseCommandLine } from "./shell/parse.ts";
 import type { Shell } from "./shell/shell.ts";
@@ -22,7 +23,8 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
     const { run } = await command.load();
     return await run(parsed.call, shell);
   } catch (thrown) {
-    const error = thrown instanceof Failure ? thrown : machineFault(thrown);
+    const error =
+      thrown instanceof Failure ? thrown : thrown instanceof InvalidCommand ? refused(thrown.rejection) : machineFault(thrown);
     if (error === null) throw thrown;
     const hint = error.hint === "" ? "" : `${shell.paintErr("bold", "hint:")} ${typableHint(error.hint, command)}\n`;
     // On a terminal a line of progress may still stand there.

@@ -1,4 +1,5 @@
 /** `aether cluster apply`: brings a changed cluster file to the cluster that runs. */
+import { ConfigureCluster } from "@aether/core/cluster/commands";
 import { randomUUID } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { value as reveal } from "effect/Redacted";
@@ -197,7 +198,7 @@ async function configure(
 
 /** Resolves with the index of the entry that the configuration is from now. */
 async function send({ connection, plan, withinMs }: Applying, configuration: unknown, replaces: number): Promise<number> {
-  const body = { type: "ConfigureCluster", id: plan.name, configuration, replaces };
+  const body = ConfigureCluster.of(plan.name, { configuration, replaces });
   const options = { body, idempotencyKey: randomUUID(), timeoutMs: withinMs };
   const { changed, index } = await connection.api.call<Written>("POST", "/v1/commands", options);
   return changed ? index : replaces;

@@ -1,3 +1,4 @@
+import { RequestBackup } from "@aether/core/backup-job/commands";
 import type { BackupTaken, Written } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import { counted } from "../shell/counted.ts";
@@ -16,7 +17,7 @@ export const run: Run = async (call, shell) => {
   const progress = follow(shell);
   try {
     if (call.switched("detach")) {
-      const body = { type: "RequestBackup", id: connection.context.cluster.name, cause: "asked for" };
+      const body = RequestBackup.of(connection.context.cluster.name, { cause: "asked for" });
       const { index } = await connection.api.call<Written>("POST", "/v1/commands", { body });
       printResult(call, shell, { index }, `asked for at index ${index}; aether backup list shows when it is there`);
       return exit.done;

@@ -9,7 +9,7 @@ describe("the world that a backup is restored into", () => {
     expect([...nounsOfThePlace, ...nounsRead].toSorted()).toEqual(backedUp.toSorted());
   });
 
-  it("says of each row what the backup's facet makes of the cluster's own", async () => {
+  it("says of each row what the backup's codec makes of the cluster's own", async () => {
     const settings = [{ key: "cpu_warning", value: 0.75, description: "share", version: 1, index: 3, at: 1_000 }];
     const api = { bytes: () => Promise.resolve([Buffer.from(JSON.stringify({ index: 3, settings }))]) } as unknown as Api;
     const world = await readWorld(api);

@@ -1,4 +1,5 @@
 /** Step 12: ready means that it was seen to work, on every member. */
+import { MarkClusterReady } from "@aether/core/cluster/commands";
 import { dutyWord } from "@aether/core/node/transitions";
 import type { MemberAnswer, NodesAnswer } from "../context/api.ts";
 import { compareDigests } from "../members/members.ts";
@@ -41,7 +42,7 @@ export async function verifyReadiness(b: Bootstrap, identity: Identity, peers: P
   if (!found) await waitFor({ ...wait, what: "every node is on duty" }, () => allOnDuty(peers));
   await waitFor({ ...wait, what: "every member is ready" }, () => allReady(peers));
   if (!found) {
-    await submit(b, peers.api, { type: "MarkClusterReady", id: b.plan.name }, `bootstrap/${identity.clusterId}/ready`);
+    await submit(b, peers.api, MarkClusterReady.of(b.plan.name, {}), `bootstrap/${identity.clusterId}/ready`);
   }
   const { answers, words } = await waitFor({ ...wait, what: "all members have the same state" }, equalOrCaughtUp(peers));
   const leader = answers.find((answer) => answer.leader?.member === answer.member) ?? answers[0];

@@ -1,4 +1,5 @@
 /** Steps 5 to 7 and 11 of a bootstrap whose nodes are machines in a cloud. */
+import { AdoptInstance } from "@aether/core/instance/commands";
 import { make as redact } from "effect/Redacted";
 import { readIfThere } from "@aether/cloud/local/durable-file";
 import { forwardedEnv } from "@aether/cloud/forwarded-env";
@@ -163,9 +164,9 @@ const noRoom = (node: string, refusals: readonly string[]): Failure =>
 async function adopt(b: Bootstrap, identity: Identity, api: Api): Promise<void> {
   b.steps.say(`giving ${counted(identity.nodes.length, "machine")} to the leader`);
   for (const node of identity.nodes) {
-    const { attempt: tried, zone, size, instance } = node.machine ?? {};
-    if (instance === null || instance === undefined) throw new Error(`${node.name} is a member and has no machine`);
-    const command = { type: "AdoptInstance", id: node.name, attempt: tried, zone, size, instance, address: node.address };
+    if (typeof node.machine?.instance !== "string") throw new Error(`${node.name} is a member and has no machine`);
+    const { attempt: tried, zone, size, instance } = node.machine;
+    const command = AdoptInstance.of(node.name, { attempt: tried, zone, size, instance, address: node.address });
     await submit(b, api, command, `bootstrap/${identity.clusterId}/adopt/${node.name}`);
   }
 }

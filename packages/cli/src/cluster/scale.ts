@@ -2,6 +2,7 @@
  * `aether cluster scale`. The wish is committed first; then this command makes it so, one node at a time, from what it finds:
  * a run that was interrupted is finished by the next one, and a run with nothing to do changes nothing.
  */
+import { ForgetNode } from "@aether/core/node/commands";
 import { randomUUID } from "node:crypto";
 import { value as reveal } from "effect/Redacted";
 import type { ScaleAnswer } from "@aether/core/cluster-rules/decide";
@@ -155,7 +156,7 @@ async function removeNode(s: Scaling, name: string): Promise<void> {
 /** In a cloud the leader may have been first. */
 async function forgetNode({ connection: { api } }: Scaling, id: string): Promise<void> {
   try {
-    await api.call("POST", "/v1/commands", { body: { type: "ForgetNode", id }, idempotencyKey: randomUUID() });
+    await api.call("POST", "/v1/commands", { body: ForgetNode.of(id, {}), idempotencyKey: randomUUID() });
   } catch (error) {
     if (!(error instanceof Failure) || error.code !== exit.notFound) throw error;
   }

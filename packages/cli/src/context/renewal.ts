@@ -48,8 +48,11 @@ export async function bootstrapPeople(
 
 /** Tells the cluster of certificates that were signed outside of it. Those that it has revoked or replaced stay so. */
 export async function recordCertificates(api: Api, people: readonly Person[], timeoutMs = 10_000): Promise<void> {
+  if (people.length === 0) return;
+  // Every command loads this file, and few of them need Effect.
+  const { RecordCertificate } = await import("@aether/core/operator/commands");
   for (const { name, role, issue, until } of people) {
-    const body = { type: "RecordCertificate", id: name, role, issue, until };
+    const body = RecordCertificate.of(name, { role, issue, until });
     await api.call("POST", "/v1/commands", { body, idempotencyKey: randomUUID(), timeoutMs }).catch((error: unknown) => {
       if (!(error instanceof Failure && error.reason === "conflict")) throw error;
     });

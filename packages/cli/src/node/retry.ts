@@ -1,3 +1,4 @@
+import { RetryInstance } from "@aether/core/instance/commands";
 import { randomUUID } from "node:crypto";
 import type { Written } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
@@ -9,7 +10,7 @@ import { nodeNamed } from "../members/node-name.ts";
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const name = await nodeNamed(connection.api, call.arg("node"));
-  const body = { type: "RetryInstance", id: name };
+  const body = RetryInstance.of(name, {});
   const { index, changed } = await connection.api.call<Written>("POST", "/v1/commands", { body, idempotencyKey: randomUUID() });
   connection.close();
   const text = changed

@@ -1,4 +1,5 @@
 /** Steps 8 to 11: the daemons find each other, vote, and the store gets its first rows. */
+import { InitialiseCluster } from "@aether/core/cluster/commands";
 import { connectContext } from "../context/connection.ts";
 import type { Api, MemberAnswer, Written } from "../context/api.ts";
 import { provider } from "../provider/provider-call.ts";
@@ -106,15 +107,13 @@ async function askMember(peer: Peer): Promise<MemberAnswer | null> {
 /** The first entry that means something. The request key makes a repeated run's command the same command. */
 export async function initialiseStore(b: Bootstrap, identity: Identity, peers: Peers): Promise<Did<null>> {
   if (b.steps.journal.state === "ready") return { result: null, detail: "already there" };
-  const command = {
-    type: "InitialiseCluster",
-    id: b.plan.name,
+  const command = InitialiseCluster.of(b.plan.name, {
     clusterId: identity.clusterId,
     size: b.plan.size,
     provider: b.steps.journal.provider,
     configuration: b.plan.configuration,
     members: identity.nodes.map(({ name, member, address }) => ({ name, member, address })),
-  };
+  });
   const done = await submit(b, peers.api, command, `bootstrap/${identity.clusterId}/initialise`);
   await b.provisioner.adopt(b, identity, peers.api);
   return {

@@ -1,7 +1,9 @@
 /** `aether cluster upgrade`: chooses the release, shows the plan, and records beginning and end in the log. */
+import type { Command } from "@aether/core/kernel/command";
+import { CompleteUpgrade, RecordMemberUpgraded, StartUpgrade, StopUpgrade } from "@aether/core/upgrade/commands";
 import { randomUUID } from "node:crypto";
 import { UpgradeStarted } from "@aether/core/upgrade/events";
-import { whyCharsMax, type Release } from "@aether/core/upgrade/release";
+import { type Release } from "@aether/core/upgrade/release";
 import type { UpgradeRow } from "@aether/core/upgrade/state";
 import { firstReleaseId, trialMs, versionOf } from "@aether/core/upgrade/versions";
 import { viewCluster, type ClusterView, type MemberView } from "../members/members.ts";
@@ -163,32 +165,31 @@ async function routeTo({ call, shell, connection, view }: Upgrading, member: Mem
 async function carryOut(u: Upgrading, { to, bundles, back }: Target, hasWork: boolean): Promise<void> {
   const { connection, shell, view, row, say, withinMs } = u;
   const isRecorded = (view.featureLevel ?? 1) >= UpgradeStarted.level && (hasWork || (row !== null && row.state !== "completed"));
-  const record = async (type: string, fields: object = {}): Promise<void> => {
-    const body = { type, id: view.name, to: to.id, ...fields };
-    if (isRecorded) await connection.api.call("POST", "/v1/commands", { body, idempotencyKey: randomUUID() });
+  const record = async (command: () => Command): Promise<void> => {
+    if (isRecorded) await connection.api.call("POST", "/v1/commands", { body: command(), idempotencyKey: randomUUID() });
   };
   const onUpgraded = async (node: string, from: string): Promise<void> => {
-    await record("RecordMemberUpgraded", { node, from });
+    await record(() => RecordMemberUpgraded.of(view.name, { to: to.id, node, from }));
     u.progress.end();
     shell.err(`${node} runs ${to.version}: caught up, state equal\n`);
   };
-  await record("StartUpgrade", { back });
+  await record(() => StartUpgrade.of(view.name, { to: to.id, back }));
   try {
     const order = { bundles, trial: { id: to.id, withinMs, back }, without: awayIn(view) };
     await roll({ ...order, connection, home: shell.home, routeTo: (member) => routeTo(u, member), say, onUpgraded });
   } catch (error) {
     // What only took too long is not over: the next run goes on with it.
     if (error instanceof Failure && error.code !== exit.notReady)
-      await record("StopUpgrade", { why: error.message.slice(0, whyCharsMax) }).catch(() => undefined);
+      await record(() => StopUpgrade.of(view.name, { to: to.id, why: error.message })).catch(() => undefined);
     throw error;
   }
   // Those that changed while this command was interrupted, or for another terminal.
   const wasRunning = row?.state === "running" && row.to === to.id;
   for (const member of view.members) {
     const from = runningId(member) !== to.id ? runningId(member) : wasRunning ? (member.release?.previous ?? null) : null;
-    if (from !== null) await record("RecordMemberUpgraded", { node: member.name, from });
+    if (from !== null) await record(() => RecordMemberUpgraded.of(view.name, { to: to.id, node: member.name, from }));
   }
-  await record("CompleteUpgrade");
+  await record(() => CompleteUpgrade.of(view.name, { to: to.id }));
 }
 
 function renderPlan(

@@ -1,7 +1,7 @@
 /** What a restore would change: made of a backup's things and the world as it is, shown to a person, and then written as events. */
 import type { DomainEvent } from "../kernel/event.ts";
 import { jsonEqual } from "../kernel/json.ts";
-import type { BackupFacet } from "../kernel/noun.ts";
+import type { BackupCodec } from "../kernel/noun.ts";
 import type { Registry } from "../kernel/registry.ts";
 import { byText, sortSteps } from "../kernel/sort-steps.ts";
 import type { Stored, World } from "../kernel/world.ts";
@@ -43,7 +43,7 @@ export interface Plan {
 /** Whether a thing takes part, for `--only`. */
 export type Chosen = (noun: string, id: string) => boolean;
 
-/** Nouns in the registry's order, things by id. Nouns without a facet are not looked at. */
+/** Nouns in the registry's order, things by id. Nouns without a codec are not looked at. */
 export function planRestore(registry: Registry, world: World, wanted: Iterable<WantedThing>, chosen: Chosen): Plan {
   const steps = planSteps(registry, world, wanted, chosen);
   for (;;) {
@@ -99,7 +99,7 @@ export function* planSteps(
 /** Null when it stays as it is, for it is as it should be. */
 function planThing(
   noun: string,
-  backup: BackupFacet,
+  backup: BackupCodec,
   id: string,
   stored: Stored | undefined,
   wanted: unknown,

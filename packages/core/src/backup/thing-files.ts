@@ -31,12 +31,12 @@ export interface ObservedThing extends Pick<Stored, "id" | "version" | "index" |
   readonly observed: unknown;
 }
 
-/** The files of one thing: what is wanted of it, and what was seen of a noun that observes. None for a noun without a facet. */
+/** The files of one thing: what is wanted of it, and what was seen of a noun that observes. None for a noun without a codec. */
 export function filesOf(noun: Noun, stored: Stored): readonly ThingFile[] {
   return [wantedFile(noun, stored), observedFile(noun, stored)].filter((file) => file !== null);
 }
 
-/** What is wanted of a thing; null for a noun without a facet. */
+/** What is wanted of a thing; null for a noun without a codec. */
 export function wantedFile({ name, backup }: Noun, { id, row }: Pick<Stored, "id" | "row">): ThingFile | null {
   if (backup === undefined) return null;
   return { path: pathOf(backup.folder, id), text: canonicalJson({ noun: name, id, wanted: backup.wanted(row) }) };
@@ -88,10 +88,10 @@ function fieldsOf(registry: Registry, path: string, text: string): Fields {
   }
   const { noun: name, id } = (parsed ?? {}) as Readonly<Record<string, unknown>>;
   if (typeof name !== "string" || typeof id !== "string") throw new BackupFault(`${path} does not say which thing it is of`);
-  const facet = registry.noun(name)?.backup;
-  if (facet === undefined) throw new BackupFault(`${path} is of a ${name}, which this version does not restore`);
+  const codec = registry.noun(name)?.backup;
+  if (codec === undefined) throw new BackupFault(`${path} is of a ${name}, which this version does not restore`);
   const place = path.startsWith(`${observedFolder}/`) ? path.slice(observedFolder.length + 1) : path;
-  if (pathOf(facet.folder, id) !== place) throw new BackupFault(`${path} is not the file of ${name} ${id}`);
+  if (pathOf(codec.folder, id) !== place) throw new BackupFault(`${path} is not the file of ${name} ${id}`);
   if (canonicalJson(parsed) !== text) throw new BackupFault(`${path} is not in the form that backups are written in`);
   return parsed as Fields;
 }

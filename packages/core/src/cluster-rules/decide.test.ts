@@ -97,7 +97,7 @@ describe("scaling a cluster", () => {
     expect(scale(b, 5).expected).toEqual([{ name: "n5", member: 5 }]);
   });
 
-  it("down is a wish: it says how many are too many and removes nobody", () => {
+  it("down is an intent: it says how many are too many and removes nobody", () => {
     const b = readyCluster(5);
     expect(b.outcome({ type: "ScaleCluster", id: "home", size: 3 })).toEqual(["ClusterScaled"]);
     expect(scale(b, 3)).toMatchObject({ surplus: 2, expected: [] });

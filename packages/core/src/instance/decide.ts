@@ -141,8 +141,8 @@ export function decideGone(world: World, command: typeof commands.RecordGone.Typ
   if ("rejected" in row) return row;
   const { id, attempt, how } = command;
   const node = nodeOf(world, id);
-  const fruitless = node === undefined || node.left || hasJoined(node) ? 0 : row.fruitless + 1;
-  return step(row, events.InstanceGone.of(id, { attempt, how, fruitless }), ["gone"]);
+  const failedAttempts = node === undefined || node.left || hasJoined(node) ? 0 : row.fruitless + 1;
+  return step(row, events.InstanceGone.of(id, { attempt, how, fruitless: failedAttempts }), ["gone"]);
 }
 
 export const instanceRules = [

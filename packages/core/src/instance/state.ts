@@ -43,11 +43,11 @@ export interface InstanceRow {
   readonly since: number;
   /** Places without room since the last that had some, or since all were tried; at most {@link triedMax}. */
   readonly tried: readonly Tried[];
-  /** Attempts in a row after which the node has still never joined. */
+  /** Failed attempts: those in a row after which the node has still never joined. */
   readonly fruitless: number;
   /** Why the vendor made none; null once another attempt is wanted. */
   readonly fault: InstanceFault | null;
-  /** Nothing is tried until an operator says so. */
+  /** It needs an operator: nothing is tried until one says so. */
   readonly held: boolean;
 }
 
@@ -55,7 +55,7 @@ export const instances: Table<InstanceRow> = { name: "instance" };
 
 export const triedMax = 64;
 /** So many attempts may come to nothing before an operator is waited for. */
-export const fruitlessMax = 3;
+export const failedAttemptsMax = 3;
 
 /** Whether the leader tries nothing until an operator says so, or until it has waited for room. */
 export const waits = (row: InstanceRow | undefined): boolean =>
@@ -122,7 +122,7 @@ function change(
       return { id: event.instance, why: event.why };
     case "InstanceGone": {
       const { fruitless } = event;
-      return { why: event.how, fruitless, held: fruitless >= fruitlessMax, address: null };
+      return { why: event.how, fruitless, held: fruitless >= failedAttemptsMax, address: null };
     }
     default:
       return {};

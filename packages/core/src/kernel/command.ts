@@ -45,6 +45,17 @@ export type Reason = keyof typeof reasons;
 
 export const reject = (reason: Reason, message: string, hint = ""): Rejection => ({ rejected: true, reason, message, hint });
 
+/** Thrown by a command's constructor. It carries the refusal that a member would have answered with. */
+export class InvalidCommand extends Error {
+  override readonly name = "InvalidCommand";
+  readonly rejection: Rejection;
+
+  constructor(rejection: Rejection) {
+    super(rejection.message);
+    this.rejection = rejection;
+  }
+}
+
 /** What a rule may know besides the world: who asks, the leader's time (Unix ms), and bits that the proposer drew. */
 export interface DecideContext {
   readonly actor: Identity;

@@ -1,5 +1,6 @@
 import { describe, expect, expectTypeOf, it } from "vitest";
-import { defineCommand, defineEvent, InvalidCommand, type EventOf } from "./define.ts";
+import { InvalidCommand } from "./command.ts";
+import { defineCommand, defineEvent, type EventOf } from "./define.ts";
 import { between, diagnostic, NodeName, text } from "./fields.ts";
 import { defineNoun } from "./noun.ts";
 import { makePlainWorld } from "./plain-world.ts";

@@ -7,6 +7,7 @@ import * as Schema from "effect/Schema";
 import * as SchemaAST from "effect/SchemaAST";
 import * as SchemaIssue from "effect/SchemaIssue";
 import {
+  InvalidCommand,
   reject,
   type Command,
   type CommandType,
@@ -53,17 +54,6 @@ export function faultsOf(issue: SchemaIssue.Issue): readonly string[] {
   return [...new Set(faults)];
 }
 
-/** Thrown by a command's constructor. It carries the refusal that a member would have answered with. */
-export class InvalidCommand extends Error {
-  override readonly name = "InvalidCommand";
-  readonly rejection: Rejection;
-
-  constructor(rejection: Rejection) {
-    super(rejection.message);
-    this.rejection = rejection;
-  }
-}
-
 interface CommandDeclaration<F extends Fields, T extends string> {
   readonly type: T;
   readonly roles: readonly Role[];
@@ -83,6 +73,8 @@ export interface DefinedCommand<F extends Fields, T extends string = string> {
   readonly parse: (input: unknown) => TypedCommand<F, T> | Rejection;
   /** Truncates the fields declared as `diagnostic`, then runs the parser. Throws {@link InvalidCommand} on a fault. */
   readonly of: (id: string, fields: PayloadOf<F> & Condition) => TypedCommand<F, T>;
+  /** Checked by the compiler only. For a caller's input on its way to the parser, where a fault is to be a refusal and not a throw. */
+  readonly unparsed: (id: string, fields: PayloadOf<F> & Condition) => Command;
   /** The command with its rule, as a noun lists it. */
   readonly decidedBy: (decide: (world: World, command: TypedCommand<F, T>, context: DecideContext) => Decision) => CommandType;
 }
@@ -115,6 +107,7 @@ export function defineCommand(
     if (Result.isSuccess(result)) return result.success;
     throw new InvalidCommand(refusal(result.failure.issue));
   };
+  const unparsed = (id: string, given: object): Command => ({ type, id, ...given });
   const decidedBy = (decide: Decide<Command>): CommandType => ({
     type,
     roles,
@@ -123,7 +116,7 @@ export function defineCommand(
     parse,
     decide,
   });
-  return o.decide === undefined ? { type, roles, parse, of, decidedBy } : decidedBy(o.decide);
+  return o.decide === undefined ? { type, roles, parse, of, unparsed, decidedBy } : decidedBy(o.decide);
 }
 
 /** An event type that can also make its events: type, version and id come first, then the payload in the caller's order. */

@@ -20,7 +20,7 @@ export interface EventType {
 }
 
 /** How a noun's things go into a backup and come back. What is wanted of a thing is restored; what was seen of it is not. */
-export interface BackupFacet<R = unknown> {
+export interface BackupCodec<R = unknown> {
   /** Where its files are, e.g. "settings". */
   readonly folder: string;
   /** Its things describe this cluster's own machines or identity: a new cluster made from the backup does not take them over. */
@@ -59,7 +59,7 @@ export interface Noun<R = unknown> extends Table<R> {
   /** The leader runs it. */
   readonly controller?: Controller;
   /** Without it the noun's things are in no backup. */
-  readonly backup?: BackupFacet<R>;
+  readonly backup?: BackupCodec<R>;
 }
 
 /** A noun as its folder declares it: `evolve` and `expand` take the union of its own events. */

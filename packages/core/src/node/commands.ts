@@ -1,14 +1,14 @@
 /** What can be asked of nodes. Operators say what they want; members report what they see, and speak for themselves only. */
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../kernel/define.ts";
-import { Address, MemberId, NodeName, diagnostic, text } from "../kernel/fields.ts";
+import { Address, MemberId, NodeName, text } from "../kernel/fields.ts";
 import { reasonCharsMax, verdictCharsMax } from "./events.ts";
 
 const operator = { roles: ["operator"], id: NodeName } as const;
 const member = { roles: ["member"], id: NodeName } as const;
 const reason = Schema.optional(text(reasonCharsMax));
 const HeardContact = Schema.Literals(["reachable", "suspected", "lost"]).annotate({ expected: "reachable, suspected or lost" });
-const verdict = diagnostic(verdictCharsMax);
+const verdict = text(verdictCharsMax);
 
 /** Answer `{member}`. Refused: `not_found` (not expected), `conflict` (joined before), `forbidden` (not its own name). */
 export const JoinNode = defineCommand({ ...member, type: "JoinNode", fields: { address: Address } });

@@ -8,9 +8,9 @@ import { members, type NodeRow } from "./state.ts";
 import type { Duty } from "./transitions.ts";
 
 /** What an operator wants of a node that stays. */
-type Wish = "on-duty" | "drained";
+type DesiredDuty = "on-duty" | "drained";
 
-const wishOf: Readonly<Record<Duty, Wish | "gone">> = {
+const desiredDutyOf: Readonly<Record<Duty, DesiredDuty | "gone">> = {
   joining: "on-duty",
   "on-duty": "on-duty",
   draining: "drained",
@@ -19,7 +19,7 @@ const wishOf: Readonly<Record<Duty, Wish | "gone">> = {
 };
 
 export const wantedOfNode = ({ duty, reason }: NodeRow): unknown =>
-  wishOf[duty] === "on-duty" ? { duty: "on-duty" } : { duty: wishOf[duty], reason };
+  desiredDutyOf[duty] === "on-duty" ? { duty: "on-duty" } : { duty: desiredDutyOf[duty], reason };
 
 export const observedOfNode = ({ name, member, address, duty, contact, left, retired }: NodeRow): unknown => ({
   name,
@@ -54,8 +54,8 @@ export function restoreNode(id: string, now: NodeRow | undefined, wanted: unknow
   if (duty === "gone") return [];
   if (duty !== "on-duty" && duty !== "drained") return "the backup does not say whether it should be on duty";
   if (now === undefined) return "there is no such node now: aether cluster scale --nodes N brings up new ones";
-  if (wishOf[now.duty] === "gone") return "it is shutting down, and does not come back";
-  if (wishOf[now.duty] === duty) return [];
+  if (desiredDutyOf[now.duty] === "gone") return "it is shutting down, and does not come back";
+  if (desiredDutyOf[now.duty] === duty) return [];
   if (duty === "on-duty") return [NodeDrainCancelled.of(id, {})];
   if (now.duty === "joining") return "it is still joining: drain it when it is on duty";
   if (typeof reason !== "string" || reason.length > reasonCharsMax) return "the backup's reason for its drain is none";

@@ -1,5 +1,5 @@
 /**
- * The life of a node as data. Duty and contact are two facets, each with its own table: lost contact never changes a duty,
+ * The life of a node as data. Duty and contact are independent, each with its own table: lost contact never changes a duty,
  * and no duty says whether anybody hears the node.
  */
 

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../kernel/define.ts";
 import { restorePartsMax, whole } from "./events.ts";
-import { wishesFault, type Wish } from "./wish.ts";
+import { desiredThingsFault, type DesiredThing } from "./desired-thing.ts";
 
 const idPattern = /^[a-z0-9][a-z0-9-]{0,63}$/;
 const RestorationId = Schema.String.check(
@@ -13,13 +13,13 @@ const PartId = Schema.String.check(
     expected: `the restoration's id, a slash, and a number from 1 to ${restorePartsMax}`,
   }),
 );
-/** Thousands of wishes in a command: checked by hand, which takes a tenth of what a Schema of each takes. */
-const Wishes = Schema.Unknown.check(
+/** Thousands of desired things in a command: checked by hand, which takes a tenth of what a Schema of each takes. */
+const DesiredThings = Schema.Unknown.check(
   Schema.makeFilter((things: unknown) => {
-    const fault = wishesFault(things);
+    const fault = desiredThingsFault(things);
     return fault === null ? undefined : `Expected ${fault}`;
   }),
-) as Schema.Codec<readonly Wish[], unknown>;
+) as Schema.Codec<readonly DesiredThing[], unknown>;
 
 const who = { roles: ["operator", "member"] } as const;
 const restoration = { ...who, id: RestorationId } as const;
@@ -33,5 +33,10 @@ export const DropRestore = defineCommand({ ...restoration, type: "DropRestore", 
 /** Refused: `stale` (a thing has changed since the plan was made), `conflict` (parts are missing, dropped), or as a noun's rules say. */
 export const ApplyRestore = defineCommand({ ...restoration, type: "ApplyRestore", fields: {} });
 
-/** Refused: `stale`, `conflict` (a wish that is none of its noun; dropped), `not_found`, `too_large`. */
-export const StageRestorePart = defineCommand({ ...who, id: PartId, type: "StageRestorePart", fields: { things: Wishes } });
+/** Refused: `stale`, `conflict` (a desired thing that is none of its noun; dropped), `not_found`, `too_large`. */
+export const StageRestorePart = defineCommand({
+  ...who,
+  id: PartId,
+  type: "StageRestorePart",
+  fields: { things: DesiredThings },
+});

@@ -8,12 +8,12 @@ import { registry } from "../registry.ts";
 import { memberOf, operator, readyCluster, type RulesBench } from "../testing/rules-bench.ts";
 import { decideStage, restorationsMax } from "./decide.ts";
 import type { RestorationPartRow, RestorationRow } from "./state.ts";
-import type { Wish } from "./wish.ts";
+import type { DesiredThing } from "./desired-thing.ts";
 
 const source = { commit: "0a1b2c3d", index: 12, at: 1_000 };
 const set = (id: string, value: unknown): Command => ({ type: "SetSetting", id, value });
 const begin = (id: string, things: number, parts: number): Command => ({ type: "BeginRestore", id, source, things, parts });
-const stage = (id: string, part: number, ...things: Wish[]): Command => ({
+const stage = (id: string, part: number, ...things: DesiredThing[]): Command => ({
   type: "StageRestorePart",
   id: `${id}/${part}`,
   things,
@@ -21,14 +21,14 @@ const stage = (id: string, part: number, ...things: Wish[]): Command => ({
 const apply = (id: string): Command => ({ type: "ApplyRestore", id });
 const drop = (id: string): Command => ({ type: "DropRestore", id });
 
-const wanted = (id: string, version: number, value: unknown): Wish => ({
+const wanted = (id: string, version: number, value: unknown): DesiredThing => ({
   noun: "setting",
   id,
   version,
   wanted: { value, description: "" },
 });
-const absent = (id: string, version: number): Wish => ({ noun: "setting", id, version, absent: true });
-const duty = (id: string, version: number, wish: unknown): Wish => ({ noun: "node", id, version, wanted: wish });
+const absent = (id: string, version: number): DesiredThing => ({ noun: "setting", id, version, absent: true });
+const duty = (id: string, version: number, desired: unknown): DesiredThing => ({ noun: "node", id, version, wanted: desired });
 const drained = { duty: "drained", reason: "fan" };
 
 const settings = (world: World): Record<string, unknown> =>
@@ -112,10 +112,10 @@ describe("a restoration", () => {
     expect(bench.outcome(apply("r9"))).toBe("not_found");
   });
 
-  it("takes no wish that its noun would not make an event of", () => {
+  it("takes no desired state that its noun would not make an event of", () => {
     const bench = arranged();
     bench.try(begin("r1", 1, 1));
-    const refused: readonly (readonly [Wish, string])[] = [
+    const refused: readonly (readonly [DesiredThing, string])[] = [
       [{ noun: "setting", id: "app/a", version: 1, wanted: 7 }, "conflict"],
       [{ noun: "node", id: "n9", version: 0, wanted: { duty: "on-duty" } }, "conflict"],
       [{ noun: "node", id: "n1", version: versionOf(bench, "node", "n1"), absent: true }, "conflict"],
@@ -123,14 +123,14 @@ describe("a restoration", () => {
       [{ noun: "setting", id: "app/a", version: 1 }, "invalid"],
       [{ ...wanted("app/a", 1, 1), absent: true }, "invalid"],
     ];
-    for (const [wish, reason] of refused) expect(bench.outcome(stage("r1", 1, wish)), JSON.stringify(wish)).toBe(reason);
+    for (const [desired, reason] of refused) expect(bench.outcome(stage("r1", 1, desired)), JSON.stringify(desired)).toBe(reason);
     expect(partsOf(bench)).toEqual([]);
   });
 
   it("keeps the rules that hold over several things: thresholds, and a quorum under all of its drains together", () => {
     const bench = arranged();
     const versions = ["n1", "n2", "n3"].map((id) => versionOf(bench, "node", id));
-    const tried = (id: string, ...things: Wish[]): string | readonly string[] => {
+    const tried = (id: string, ...things: DesiredThing[]): string | readonly string[] => {
       bench.try(begin(id, things.length, 1));
       const staged = bench.outcome(stage(id, 1, ...things));
       return typeof staged === "string" ? staged : bench.outcome(apply(id));
@@ -224,8 +224,9 @@ describe("a restoration", () => {
       [{ ...wanted("app/a", 1, 1), wanted: Number.NaN }, "of thing 2 wanted as a finite number"],
       [null, "of thing 2 its fields"],
     ];
-    for (const [wish, fault] of odd) expect(parsed(stage("r1", 1, absent("app/b", 1), wish as Wish)), fault).toContain(fault);
-    // the largest setting that there may be is a wish as well
+    for (const [desired, fault] of odd)
+      expect(parsed(stage("r1", 1, absent("app/b", 1), desired as DesiredThing)), fault).toContain(fault);
+    // the largest setting that there may be is a desired thing as well
     expect(parsed(stage("r1", 1, wanted("app/a", 1, "x".repeat(64 * 1024 - 2))))).toBe("taken");
     expect(parsed(stage("r1", 1, wanted("app/a", 1, "x".repeat(70 * 1024))))).toContain("JSON of at most");
   });

@@ -1,4 +1,4 @@
-/** The rules of restorations. Facts are made here, on the leader, by each noun's facet: nobody can stage an event that a facet would not make. */
+/** The rules of restorations. Facts are made here, on the leader, by each noun's codec: nobody can stage an event that a codec would not make. */
 import { theCluster } from "../cluster/state.ts";
 import { reject, type CommandType, type Decision, type Rejection } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
@@ -7,7 +7,7 @@ import { asWritten, type Registry } from "../kernel/registry.ts";
 import type { Stored, World } from "../kernel/world.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import type { Wish } from "./wish.ts";
+import type { DesiredThing } from "./desired-thing.ts";
 import { PlannedWorld, type ChangingThing } from "./planned-world.ts";
 import { partId, partOf, restorationParts, restorations, type RestorationRow } from "./state.ts";
 
@@ -60,8 +60,8 @@ export function decideStage(registry: Registry, world: World, command: typeof co
   }
   const things: ChangingThing[] = [];
   const facts: DomainEvent[] = [];
-  for (const wish of command.things) {
-    const made = factsOf(registry, world, wish);
+  for (const desired of command.things) {
+    const made = factsOf(registry, world, desired);
     if ("rejected" in made) return made;
     facts.push(...made.facts.map((fact) => asWritten(registry, fact, () => levelOf(world))));
     things.push(made.thing);
@@ -75,18 +75,18 @@ export function decideStage(registry: Registry, world: World, command: typeof co
 function factsOf(
   registry: Registry,
   world: World,
-  { noun, id, version, ...wish }: Wish,
+  { noun, id, version, ...desired }: DesiredThing,
 ): Rejection | { readonly thing: ChangingThing; readonly facts: readonly DomainEvent[] } {
-  const facet = registry.noun(noun)?.backup;
-  if (facet === undefined) return reject("invalid", `a ${noun} is nothing that is restored`, "leave it out");
-  const isAbsent = wish.absent === true;
-  if (isAbsent === Object.hasOwn(wish, "wanted"))
+  const codec = registry.noun(noun)?.backup;
+  if (codec === undefined) return reject("invalid", `a ${noun} is nothing that is restored`, "leave it out");
+  const isAbsent = desired.absent === true;
+  if (isAbsent === Object.hasOwn(desired, "wanted"))
     return reject("invalid", `${noun} ${id} is either wanted or absent`, "give one of both");
   const stored = world.get(noun, id);
-  const thing = { noun, id, version, index: wish.index ?? stored?.index ?? 0, ...(isAbsent && { absent: true as const }) };
+  const thing = { noun, id, version, index: desired.index ?? stored?.index ?? 0, ...(isAbsent && { absent: true as const }) };
   const changed = staleness(thing, stored);
   if (changed !== null) return changed;
-  const facts = facet.restore(id, stored?.row, isAbsent ? undefined : wish.wanted);
+  const facts = codec.restore(id, stored?.row, isAbsent ? undefined : desired.wanted);
   if (typeof facts === "string") return reject("conflict", `${noun} ${id} cannot be restored: ${facts}`, "plan again without it");
   return { thing, facts };
 }

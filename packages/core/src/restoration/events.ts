@@ -4,7 +4,7 @@ import { defineEvent, type EventOf } from "../kernel/define.ts";
 import { entryBytesMax, type DomainEvent } from "../kernel/event.ts";
 import { between, hex, Index, jsonOf, text } from "../kernel/fields.ts";
 
-/** More would not be brought into one cluster's memory: some 512 MiB of wishes. */
+/** More would not be brought into one cluster's memory: some 512 MiB of desired things. */
 export const restorePartsMax = 1_024;
 export const restoreThingsMax = 1_000_000;
 /** Things in one part. */
@@ -55,7 +55,7 @@ export const RestorePartStaged = defineEvent({
   level: 1,
   fields: {
     things: Schema.Array(Schema.Struct(changingThing)),
-    // as deep as a wish, and a level more
+    // as deep as a desired thing, and a level more
     events: Schema.Array(jsonOf(entryBytesMax, 67) as Schema.Codec<DomainEvent, unknown>),
   },
 });

@@ -10,7 +10,7 @@ import { clusterId, firstMembers, memberOf, operator } from "./rules-bench.ts";
 const restoration = fc.constantFrom("r1", "r2");
 const few = fc.integer({ min: 1, max: 2 });
 const version = fc.integer({ min: 0, max: 5 });
-const wish = fc.oneof(
+const desired = fc.oneof(
   fc.record({
     noun: fc.constant("setting"),
     id: fc.constantFrom("cpu_warning", "app/x", "app/y"),
@@ -84,7 +84,7 @@ const anyCommand = fc.oneof(
   some(
     "StageRestorePart",
     fc.tuple(restoration, few).map(([id, part]) => `${id}/${part}`),
-    { things: fc.array(wish, { minLength: 1, maxLength: 3 }) },
+    { things: fc.array(desired, { minLength: 1, maxLength: 3 }) },
   ),
   some("ApplyRestore", restoration),
   some("DropRestore", restoration),

@@ -34,11 +34,11 @@ export async function differencesToState(
     for (const { noun, stored } of rows) {
       if (readTurns.due) await readTurns.next();
       const { id } = stored;
-      const facet = registry.noun(noun)?.backup;
-      if (facet === undefined || !chosen(noun, id)) continue;
+      const codec = registry.noun(noun)?.backup;
+      if (codec === undefined || !chosen(noun, id)) continue;
       const from = was.get(`${noun}/${id}`)?.wanted;
       was.delete(`${noun}/${id}`);
-      const to = facet.wanted(stored.row);
+      const to = codec.wanted(stored.row);
       if (from !== undefined && jsonEqual(from, to)) unchanged++;
       else things.push({ noun, id, kind: from === undefined ? "created" : "changed", fields: changesOf(from, to, "") });
     }

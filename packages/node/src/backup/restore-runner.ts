@@ -2,6 +2,7 @@
  * Brings a backup's state back: plans against a world, stages the plan in the log part by part, and applies it with one entry. It knows
  * of no server: whoever runs it says how commands are submitted.
  */
+import { ApplyRestore, BeginRestore, DropRestore, StageRestorePart } from "@aether/core/restoration/commands";
 import { createHash, randomBytes } from "node:crypto";
 import { planSteps, type Chosen, type Plan, type PlannedThing } from "@aether/core/backup/plan";
 import type { WantedThing } from "@aether/core/backup/thing-files";
@@ -13,7 +14,7 @@ import { checkAll } from "@aether/core/restoration/decide";
 import { partThingsMax, restorePartsMax, restoreThingsMax } from "@aether/core/restoration/events";
 import { PlannedWorld } from "@aether/core/restoration/planned-world";
 import { partId, restorations, type RestoreSource } from "@aether/core/restoration/state";
-import type { Wish } from "@aether/core/restoration/wish";
+import type { DesiredThing } from "@aether/core/restoration/desired-thing";
 
 export interface RestorePlan extends Plan {
   /** SHA-256, hex, over what it would do and what it leaves alone: two plans that show the same have the same. */
@@ -62,10 +63,10 @@ export interface RestoreRunnerOptions {
   readonly drawId?: () => string;
 }
 
-/** With what decide adds to the wishes they are well below an entry's limit. */
+/** With what decide adds to the desired things they are well below an entry's limit. */
 const partBytesMax = 512 * 1024;
-/** Of a wish besides what is wanted, in the command and in what is made of it. */
-const wishBytes = 128;
+/** Of a desired thing besides what is wanted, in the command and in what is made of it. */
+const overheadBytes = 128;
 const partsInFlight = 4;
 /** A step is tried so often while its outcome is open or it was not taken. */
 const triesMax = 8;
@@ -144,46 +145,46 @@ export class RestoreRunner {
     if (parts.length > restorePartsMax || things > restoreThingsMax) return tooLarge(things, parts.length);
     const restore = this.#drawId();
     const ask: Ask = (step, command, tries = triesMax) => this.#insist(submit, command, `${restore}/${step}`, tries);
-    const begun = await ask("begin", { type: "BeginRestore", id: restore, source, things, parts: parts.length });
+    const begun = await ask("begin", BeginRestore.of(restore, { source, things, parts: parts.length }));
     if ("rejected" in begun) return openReasons.has(begun.reason) ? notApplied(restore, begun) : begun;
     const refused = await this.#stage(restore, parts, ask, onProgress);
     if (refused !== null) {
-      const dropped = await ask("drop", { type: "DropRestore", id: restore }, dropTries);
+      const dropped = await ask("drop", DropRestore.of(restore, {}), dropTries);
       const told = openReasons.has(refused.reason) ? notApplied(restore, refused) : refused;
       return "rejected" in dropped && openReasons.has(dropped.reason) ? { ...told, hint: leftStaged(restore, told) } : told;
     }
-    const applied = await ask("apply", { type: "ApplyRestore", id: restore });
+    const applied = await ask("apply", ApplyRestore.of(restore, {}));
     if (!("rejected" in applied)) return { restore, index: appliedIndex(applied), things };
     return this.#settle(restore, things, applied, ask);
   }
 
   /** It was not said that it is applied: after this it is, or never will be, and it is known which. */
   async #settle(restore: string, things: number, refused: Rejection, ask: Ask): Promise<Restored | Rejection> {
-    const dropped = await ask("drop", { type: "DropRestore", id: restore });
+    const dropped = await ask("drop", DropRestore.of(restore, {}));
     const isOpen = openReasons.has(refused.reason);
     if (!("rejected" in dropped)) return isOpen ? notApplied(restore, refused) : refused;
     if (openReasons.has(dropped.reason)) return isOpen ? unknown(restore) : { ...refused, hint: leftStaged(restore, refused) };
     // one that is applied is not dropped: where it is, an answer tells that was lost, or was given under another request
-    const again = await ask("look", { type: "ApplyRestore", id: restore });
+    const again = await ask("look", ApplyRestore.of(restore, {}));
     if (!("rejected" in again)) return { restore, index: appliedIndex(again), things };
     return openReasons.has(again.reason) ? unknown(restore) : refused;
   }
 
-  async #parts(things: readonly PlannedThing[]): Promise<Wish[][]> {
-    const parts: Wish[][] = [];
-    let part: Wish[] = [];
+  async #parts(things: readonly PlannedThing[]): Promise<DesiredThing[][]> {
+    const parts: DesiredThing[][] = [];
+    let part: DesiredThing[] = [];
     let bytes = 0;
     for (const [i, { noun, id, version, index, wanted }] of things.entries()) {
       if ((i > 0 && i % stepThings === 0) || this.#due()) await this.#rest();
       const thing = { noun, id, version, index };
-      const wish: Wish = wanted === undefined ? { ...thing, absent: true } : { ...thing, wanted };
-      const size = Buffer.byteLength(JSON.stringify(wish)) + wishBytes + id.length;
+      const desired: DesiredThing = wanted === undefined ? { ...thing, absent: true } : { ...thing, wanted };
+      const size = Buffer.byteLength(JSON.stringify(desired)) + overheadBytes + id.length;
       if (part.length > 0 && (bytes + size > this.#partBytes || part.length === partThingsMax)) {
         parts.push(part);
         part = [];
         bytes = 0;
       }
-      part.push(wish);
+      part.push(desired);
       bytes += size;
     }
     return [...parts, part];
@@ -192,7 +193,7 @@ export class RestoreRunner {
   /** A few at a time. The first refusal, when no other is on its way any more; null when all are there. */
   async #stage(
     restore: string,
-    parts: readonly Wish[][],
+    parts: readonly DesiredThing[][],
     ask: Ask,
     onProgress: (progress: RestoreProgress) => void,
   ): Promise<Rejection | null> {
@@ -202,8 +203,10 @@ export class RestoreRunner {
     const work = async (): Promise<void> => {
       while (next < parts.length && refused === null) {
         const part = ++next;
-        const things = parts[part - 1] as Wish[];
-        const done = await ask(`part/${part}`, { type: "StageRestorePart", id: partId(restore, part), things });
+        const things = parts[part - 1] as DesiredThing[];
+        // The things come from a backup: a fault in one refuses the restore.
+        const command = StageRestorePart.parse(StageRestorePart.unparsed(partId(restore, part), { things }));
+        const done = "rejected" in command ? command : await ask(`part/${part}`, command);
         if ("rejected" in done) refused ??= done;
         else onProgress({ restore, staged: ++staged, parts: parts.length });
       }

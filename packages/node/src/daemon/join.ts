@@ -2,6 +2,7 @@
  * How a node without a data folder comes into a running cluster: it asks its seeds what the cluster's row for its name
  * says, and joins under a member number of which no disk has ever promised anything.
  */
+import { JoinNode, RejoinNode } from "@aether/core/node/commands";
 import { randomUUID } from "node:crypto";
 import { failpoints } from "@aether/core/kernel/failpoint";
 import type { NodeId } from "@aether/raft/types";
@@ -58,8 +59,8 @@ export async function askToJoin(o: JoinOptions): Promise<JoinAnswer> {
   if (why !== null) return { v: "wait", why };
   const command =
     place.v === "join"
-      ? { type: "JoinNode", id: o.name, address: o.advertise }
-      : { type: "RejoinNode", id: o.name, member: place.old, verdict: o.verdict, address: o.advertise };
+      ? JoinNode.unparsed(o.name, { address: o.advertise })
+      : RejoinNode.unparsed(o.name, { member: place.old, verdict: o.verdict, address: o.advertise });
   // The same key at the next seed: a number that was minted while the connection broke is not minted twice.
   const requestKey = randomUUID();
   const members = peerAddressesOf(statuses);

@@ -4,7 +4,7 @@
  */
 import { BackupFault, pathOf } from "@aether/core/backup/thing-files";
 import { canonicalJson } from "@aether/core/kernel/canonical-json";
-import type { BackupFacet } from "@aether/core/kernel/noun";
+import type { BackupCodec } from "@aether/core/kernel/noun";
 import { makePlainWorld } from "@aether/core/kernel/plain-world";
 import { BackupReader } from "@aether/store/backup/backup-reader";
 import type { ListedBackup } from "@aether/store/backup/types";
@@ -209,8 +209,8 @@ export class Backups {
   async #filesOf(reader: BackupReader, commit: Oid): Promise<WantedFiles> {
     const files = new Map<string, string>();
     for await (const { noun, id, wanted } of reader.things(commit)) {
-      const facet = this.#cluster.rules.noun(noun)?.backup as BackupFacet;
-      files.set(pathOf(facet.folder, id), canonicalJson({ noun, id, wanted }));
+      const codec = this.#cluster.rules.noun(noun)?.backup as BackupCodec;
+      files.set(pathOf(codec.folder, id), canonicalJson({ noun, id, wanted }));
     }
     return files;
   }

@@ -7,7 +7,7 @@ import type { SnapshotStore } from "@aether/raft/types";
 import { openEventStoreOn, type StateFolders } from "@aether/store/events/open";
 import { decodeHard, hardKey } from "@aether/store/log/keys";
 import { type LogPorts, startLog } from "@aether/store/log/start";
-import { recoverDisk, type CopiedDisk, type Recovered, type RecoverWish, type Unusable } from "@aether/store/recover/recover";
+import { recoverDisk, type CopiedDisk, type Recovered, type RecoverRequest, type Unusable } from "@aether/store/recover/recover";
 import { openSnapshotsOn } from "@aether/store/snapshots";
 import { checkRecovered, checkUnusable, type LeftDisk } from "./recovered-check.ts";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -107,8 +107,8 @@ export class LastDisk {
       const openLog = () => Promise.resolve({ ...ports(), torn: disk.log.database.torn });
       const copied: CopiedDisk = { openLog, state, stateDir, snapshots: await openSnapshots() };
       const from = { clusterId, nodeId: this.#left.member };
-      const wish: RecoverWish = { from, clusterId: recoveredId, address: null, actor, now: clock.wall() };
-      return recoverDisk(copied, wish, this.#cluster.rules, { store: clock, log: { clock } });
+      const request: RecoverRequest = { from, clusterId: recoveredId, address: null, actor, now: clock.wall() };
+      return recoverDisk(copied, request, this.#cluster.rules, { store: clock, log: { clock } });
     };
     return { process, device, clock, state, ports, openSnapshots, recover };
   }

@@ -1,8 +1,8 @@
 /** Reads the commits of a backup's repository: what there is, what a commit holds, what it changed. Writes nothing. */
 import { manifestPath, type Manifest } from "@aether/core/backup/manifest";
-import { upcastWanted } from "@aether/core/backup/facet-version";
+import { upcastWanted } from "@aether/core/backup/codec-version";
 import { BackupFault, observedFolder, parseObserved, parseThing, type WantedThing } from "@aether/core/backup/thing-files";
-import type { BackupFacet } from "@aether/core/kernel/noun";
+import type { BackupCodec } from "@aether/core/kernel/noun";
 import type { Registry } from "@aether/core/kernel/registry";
 import { Folders } from "../git/folders.ts";
 import type { Oid } from "../git/object.ts";
@@ -67,17 +67,17 @@ export class BackupReader {
   /** Whole rows. Of a noun that observes nothing a row's version is 1, and its index and time are the commit's: the backup does not say. */
   async *rows(commit: Oid): AsyncIterable<BackedUpRow> {
     const { index, at } = await this.manifest(commit);
-    for await (const { thing, facet, path, folders } of this.wanted(commit)) {
+    for await (const { thing, codec, path, folders } of this.wanted(commit)) {
       const { noun, id, wanted } = thing;
-      if (facet.observed === undefined) {
-        yield { noun, stored: { id, version: 1, index, at, row: facet.row(wanted, undefined) } };
+      if (codec.observed === undefined) {
+        yield { noun, stored: { id, version: 1, index, at, row: codec.row(wanted, undefined) } };
         continue;
       }
       const file = `${observedFolder}/${path}`;
       const oid = await folders.file(file);
       if (oid === null) throw new BackupFault(`${file} is missing`);
       const seen = parseObserved(this.registry, file, await textOf(this.repository, oid));
-      const row = facet.row(wanted, seen.observed);
+      const row = codec.row(wanted, seen.observed);
       yield { noun, stored: { id, version: seen.version, index: seen.index, at: seen.at, row } };
     }
   }
@@ -118,7 +118,7 @@ export class BackupReader {
 
   private async *wanted(commit: Oid): AsyncIterable<{
     readonly thing: WantedThing;
-    readonly facet: BackupFacet;
+    readonly codec: BackupCodec;
     readonly path: string;
     readonly folders: Folders;
   }> {
@@ -128,8 +128,8 @@ export class BackupReader {
     for await (const { path, oid } of folders.files()) {
       if (!isWanted(path.slice(0, path.indexOf("/") + 1 || undefined))) continue;
       const said = parseThing(this.registry, path, await textOf(this.repository, oid));
-      const { thing, facet } = this.current(said, manifest);
-      yield { thing, facet, path, folders };
+      const { thing, codec } = this.current(said, manifest);
+      yield { thing, codec, path, folders };
       if (steps.due) await steps.rest();
     }
     this.repository.forgetBlocks();
@@ -140,11 +140,11 @@ export class BackupReader {
     return this.current(parseThing(this.registry, path, await textOf(this.repository, oid)), side.manifest).thing;
   }
 
-  private current(said: WantedThing, manifest: Manifest): { readonly thing: WantedThing; readonly facet: BackupFacet } {
-    const facet = this.registry.noun(said.noun)?.backup as BackupFacet;
+  private current(said: WantedThing, manifest: Manifest): { readonly thing: WantedThing; readonly codec: BackupCodec } {
+    const codec = this.registry.noun(said.noun)?.backup as BackupCodec;
     const v = manifest.facets[said.noun];
     if (v === undefined) throw new BackupFault(`${manifestPath} does not say in which version a ${said.noun} was written`);
-    return { thing: { ...said, wanted: upcastWanted(facet, v, said.wanted) }, facet };
+    return { thing: { ...said, wanted: upcastWanted(codec, v, said.wanted) }, codec };
   }
 
   private async side(commit: Oid): Promise<Side> {

@@ -58,7 +58,7 @@ export class CommitMaker {
   private readonly parts: CommitParts;
   private readonly folders: Folders;
   private readonly writer: ObjectPack;
-  private readonly facets: ReadonlyMap<string, Noun>;
+  private readonly backedUp: ReadonlyMap<string, Noun>;
   /** By noun, how many things that are there were taken. */
   private readonly taken = new Map<string, number>();
   private level: number;
@@ -69,13 +69,13 @@ export class CommitMaker {
     this.folders = all ? new Folders(repository, null) : head.folders;
     this.changes = new Changes(registry);
     this.writer = new ObjectPack(repository.packFolder, "backup");
-    this.facets = new Map(registry.nouns.filter(({ backup }) => backup !== undefined).map((noun) => [noun.name, noun]));
+    this.backedUp = new Map(registry.nouns.filter(({ backup }) => backup !== undefined).map((noun) => [noun.name, noun]));
     this.level = head.manifest?.level ?? 1;
   }
 
   /** Puts the files of a thing where they belong, or takes them away. */
   async take({ noun: name, id, stored }: TakenThing): Promise<void> {
-    const noun = this.facets.get(name);
+    const noun = this.backedUp.get(name);
     if (noun?.backup === undefined) return;
     const place = pathOf(noun.backup.folder, id);
     if (stored !== undefined) this.count(name, id, stored);
@@ -95,7 +95,7 @@ export class CommitMaker {
   async wantsOther(things: readonly TakenThing[]): Promise<boolean> {
     let other = false;
     for (const { noun: name, id, stored } of things) {
-      const noun = this.facets.get(name);
+      const noun = this.backedUp.get(name);
       if (noun?.backup === undefined) continue;
       const file = stored === undefined ? null : wantedFile(noun, stored);
       const now = file === null ? null : oidOf(blobOf(file.text));
@@ -111,7 +111,7 @@ export class CommitMaker {
     const { head, all, steps } = this.parts;
     if (!all) return;
     await this.folders.writeFolders(this.writer, steps, head.folders);
-    const nouns = new Map([...this.facets.values()].map((noun) => [noun.backup?.folder ?? "", noun]));
+    const nouns = new Map([...this.backedUp.values()].map((noun) => [noun.backup?.folder ?? "", noun]));
     for await (const { path, oid } of head.folders.notIn(this.folders, steps)) {
       const noun = nouns.get(path.slice(0, Math.max(0, path.indexOf("/"))));
       // whatever else was there had no business in it
@@ -153,7 +153,7 @@ export class CommitMaker {
     const { index, term, at, chain } = moment;
     const counts: Record<string, number> = {};
     const facets: Record<string, number> = {};
-    for (const [name, { backup }] of this.facets) {
+    for (const [name, { backup }] of this.backedUp) {
       counts[name] = all ? (this.taken.get(name) ?? 0) : (head.manifest?.counts[name] ?? 0) + this.changes.more(name);
       facets[name] = backup?.v ?? 0;
     }

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { planRestore } from "@aether/core/backup/plan";
 import { BackupFault, type WantedThing } from "@aether/core/backup/thing-files";
-import type { BackupFacet, Noun } from "@aether/core/kernel/noun";
+import type { BackupCodec, Noun } from "@aether/core/kernel/noun";
 import { makePlainWorld } from "@aether/core/kernel/plain-world";
 import { makeRegistry, type Registry } from "@aether/core/kernel/registry";
 import { registry } from "@aether/core/registry";
@@ -19,11 +19,11 @@ async function thingsOf(known: Registry): Promise<WantedThing[]> {
 }
 
 /** The nouns of today, but that what is wanted of a setting has had more forms since. */
-function later(v: number, upcast: BackupFacet["upcast"]): Registry {
+function later(v: number, upcast: BackupCodec["upcast"]): Registry {
   const settings = registry.noun("setting") as Noun;
-  const facet = settings.backup as BackupFacet;
+  const codec = settings.backup as BackupCodec;
   return makeRegistry(
-    registry.nouns.map((noun) => (noun === settings ? { ...settings, backup: { ...facet, v, upcast } } : noun)),
+    registry.nouns.map((noun) => (noun === settings ? { ...settings, backup: { ...codec, v, upcast } } : noun)),
   );
 }
 

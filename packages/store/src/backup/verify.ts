@@ -1,8 +1,8 @@
 /** Whether a commit is what Aether wrote: every object by its hash, every file by its form, the manifest by what is there. */
 import { manifestPath, parseManifest, type Manifest } from "@aether/core/backup/manifest";
-import { upcastWanted } from "@aether/core/backup/facet-version";
+import { upcastWanted } from "@aether/core/backup/codec-version";
 import { BackupFault, observedFolder, parseObserved, parseThing, type WantedThing } from "@aether/core/backup/thing-files";
-import type { BackupFacet } from "@aether/core/kernel/noun";
+import type { BackupCodec } from "@aether/core/kernel/noun";
 import type { Registry } from "@aether/core/kernel/registry";
 import { entriesOf, ObjectDamaged, type GitObject, type Oid, type TreeEntry } from "../git/object.ts";
 import { NoSuchCommit, type Repository } from "../git/repository.ts";
@@ -121,10 +121,10 @@ class Check {
       return;
     }
     const { noun, id, wanted } = parseThing(this.registry, path, text);
-    const facet = this.registry.noun(noun)?.backup as BackupFacet;
+    const codec = this.registry.noun(noun)?.backup as BackupCodec;
     this.counts.set(noun, (this.counts.get(noun) ?? 0) + 1);
     const v = this.manifest?.facets[noun];
-    if (v !== undefined) this.onThing({ noun, id, wanted: upcastWanted(facet, v, wanted) });
+    if (v !== undefined) this.onThing({ noun, id, wanted: upcastWanted(codec, v, wanted) });
   }
 
   /** What the manifest and the message say against what is there. */

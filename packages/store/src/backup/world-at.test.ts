@@ -4,7 +4,7 @@ import type { World } from "@aether/core/kernel/world";
 import { registry } from "@aether/core/registry";
 import * as fc from "fast-check";
 import { afterEach, describe, expect, it } from "vitest";
-import { apply, begin, gone, stage, wish } from "../events/testing/restoring.ts";
+import { apply, begin, gone, stage, desired } from "../events/testing/restoring.ts";
 import { commitOf, entriesOf, treeOf } from "../git/object.ts";
 import type { EventStore } from "../types.ts";
 import type { BackupReader } from "./backup-reader.ts";
@@ -143,7 +143,7 @@ describe("a log position", () => {
     await b.set("app/a", 1);
     await b.set("app/b", 1);
     const before = await b.writer.backup("before");
-    for (const command of [begin("r1", 2, 2), stage("r1", 1, [wish("app/a", 1, 9)])]) await b.ask(command);
+    for (const command of [begin("r1", 2, 2), stage("r1", 1, [desired("app/a", 1, 9)])]) await b.ask(command);
     await b.set("app/c", 1);
     const amid = await b.writer.backup("amid");
     await b.ask(stage("r1", 2, [gone("app/b", 1)]));
@@ -207,10 +207,10 @@ describe("a log position", () => {
             if (each.do === "drain") return { type: "DrainNode", id: each.name, reason: "test" };
             if (each.do === "undrain") return { type: "UndrainNode", id: each.name };
             if (each.do === "begin") return begin(`r${++restoration}`, 2, 2);
-            if (each.do === "stage 1") return stage(`r${restoration}`, 1, [wish("app/a", versionOf("app/a"), restoration)]);
+            if (each.do === "stage 1") return stage(`r${restoration}`, 1, [desired("app/a", versionOf("app/a"), restoration)]);
             if (each.do === "stage 2")
               return stage(`r${restoration}`, 2, [
-                versionOf("app/b") === 0 ? wish("app/b", 0, 1) : gone("app/b", versionOf("app/b")),
+                versionOf("app/b") === 0 ? desired("app/b", 0, 1) : gone("app/b", versionOf("app/b")),
               ]);
             return each.do === "apply" ? apply(`r${restoration}`) : null;
           };

@@ -3,7 +3,7 @@ import type { RecordedEntry } from "@aether/core/kernel/event";
 import { registry } from "@aether/core/registry";
 import { afterEach, describe, expect, it } from "vitest";
 import { OneMember, carry } from "./testing/one-member.ts";
-import { apply, arranged, begin, gone, ok, pictureOf, set, stage, staged, wish } from "./testing/restoring.ts";
+import { apply, arranged, begin, gone, ok, pictureOf, set, stage, staged, desired } from "./testing/restoring.ts";
 
 const members: OneMember[] = [];
 const started = async (member: Promise<OneMember>): Promise<OneMember> => {
@@ -23,8 +23,8 @@ const turns = async (n = 30): Promise<void> => {
 /** The log of a life with a restore that is applied after one that is not, and entries on both sides of it. */
 async function wholeLife(): Promise<OneMember> {
   const member = await started(arranged());
-  await staged(member, "r1", [wish("a", 1, "dropped")]);
-  await staged(member, "r2", [wish("a", 1, "restored"), gone("b", 1)], [wish("d", 0, { deep: [1] })]);
+  await staged(member, "r1", [desired("a", 1, "dropped")]);
+  await staged(member, "r2", [desired("a", 1, "restored"), gone("b", 1)], [desired("d", 0, { deep: [1] })]);
   ok(await member.ask(set("z", 1)));
   ok(await member.ask(apply("r2"), "apply"));
   ok(await member.ask(set("a", "later")));
@@ -42,7 +42,7 @@ async function follower(leader: OneMember): Promise<OneMember> {
 describe("an entry that stands for others", () => {
   it("changes all things in one step, says so, and is in the history of each", async () => {
     const member = await started(arranged());
-    await staged(member, "r1", [wish("a", 1, 10), gone("b", 1)], [wish("d", 0, 13)]);
+    await staged(member, "r1", [desired("a", 1, 10), gone("b", 1)], [desired("d", 0, 13)]);
     expect(settings(member)).toEqual({ a: 0, b: 1, c: 2 });
     const told: (readonly string[])[] = [];
     member.store.onApplied((changed) => told.push([...(changed ?? [])].toSorted()));
@@ -63,7 +63,7 @@ describe("an entry that stands for others", () => {
 
   it("keeps everything else waiting while it is on its way, and its own retries too", async () => {
     const member = await started(arranged());
-    await staged(member, "r1", [wish("a", 1, 10)]);
+    await staged(member, "r1", [desired("a", 1, 10)]);
     member.auto = false;
     const answers: unknown[] = [];
     const first = member.ask(apply("r1"), "q1").then((answer) => answers.push(answer));
@@ -83,7 +83,7 @@ describe("an entry that stands for others", () => {
   it("that staging parts wait for nobody", async () => {
     const member = await started(arranged());
     member.auto = false;
-    const asked = [begin("r1", 2, 2), stage("r1", 1, [wish("a", 1, 1)]), stage("r1", 2, [wish("b", 1, 1)]), set("z", 1)];
+    const asked = [begin("r1", 2, 2), stage("r1", 1, [desired("a", 1, 1)]), stage("r1", 2, [desired("b", 1, 1)]), set("z", 1)];
     const answers = asked.map((command) => member.ask(command));
     member.commit();
     for (const answer of await Promise.all(answers)) ok(answer);
@@ -91,7 +91,7 @@ describe("an entry that stands for others", () => {
 
   it("that is overwritten with its leadership changed nothing, and keeps nobody waiting", async () => {
     const member = await started(arranged());
-    await staged(member, "r1", [wish("a", 1, 10)]);
+    await staged(member, "r1", [desired("a", 1, 10)]);
     member.auto = false;
     const lost = member.ask(apply("r1"), "q1");
     member.follow();
@@ -159,10 +159,10 @@ describe("a watch of a thing", () => {
     const member = await started(arranged());
     const [a, c] = [watching(member, "setting/a"), watching(member, "setting/c")];
     await turns();
-    await staged(member, "r1", [wish("a", 1, 10)], [gone("b", 1)]);
+    await staged(member, "r1", [desired("a", 1, 10)], [gone("b", 1)]);
     ok(await member.ask(apply("r1")));
     await member.store.flush();
-    await staged(member, "r2", [wish("c", 1, 12)]);
+    await staged(member, "r2", [desired("c", 1, 12)]);
     ok(await member.ask(apply("r2")));
     ok(await member.ask(set("a", 11)));
     const whole = ["SetSetting", "ApplyRestore", "SetSetting"];

@@ -45,7 +45,7 @@ export interface CopiedDisk {
   readonly snapshots: SnapshotStore;
 }
 
-export interface RecoverWish {
+export interface RecoverRequest {
   /** Whose the disk was. */
   readonly from: FolderIdentity;
   /** The new cluster's id, 32 hex digits that no cluster had. */
@@ -111,13 +111,13 @@ const otherDisk =
 /** Turns the copy into the new member's disk. Rejects when the disk fails; the copy is then of no use, and the original as it was. */
 export async function recoverDisk(
   disk: CopiedDisk,
-  wish: RecoverWish,
+  request: RecoverRequest,
   registry: Registry,
   timing?: RecoverTiming,
 ): Promise<Recovered | Unusable> {
   const ports = await disk.openLog();
   if ("v" in ports) return unusable(ports);
-  const { verdict, storage } = await startLog(ports, wish.from, { ...timing?.log, torn: ports.torn });
+  const { verdict, storage } = await startLog(ports, request.from, { ...timing?.log, torn: ports.torn });
   if (storage === undefined || (verdict.v !== "clean" && verdict.v !== "tornTail")) return unusable(verdict);
   const state = await openOldState(disk, registry, storage.view, verdict.boot, timing?.store);
   if ("unusable" in state) {
@@ -125,7 +125,7 @@ export async function recoverDisk(
     return state;
   }
   try {
-    return await goOn({ disk, wish, storage, boot: verdict.boot, verdict: verdict.v, opened: state, timing });
+    return await goOn({ disk, request, storage, boot: verdict.boot, verdict: verdict.v, opened: state, timing });
   } finally {
     await storage.close();
     await state.disk.db.close();
@@ -159,7 +159,7 @@ async function openOldState(
 
 interface Going {
   readonly disk: CopiedDisk;
-  readonly wish: RecoverWish;
+  readonly request: RecoverRequest;
   readonly storage: LogStorage;
   readonly boot: Omit<Boot, "applied" | "membership">;
   readonly verdict: Recovered["verdict"];
@@ -168,21 +168,21 @@ interface Going {
 }
 
 async function goOn(g: Going): Promise<Recovered | Unusable> {
-  const { disk, wish, storage, boot, opened } = g;
+  const { disk, request, storage, boot, opened } = g;
   const { state } = opened;
   // What the state or a snapshot holds was committed, though the log's own record of it may trail.
   const committed = Math.max(boot.hard.commit, state.applied.index);
   await applyRest(opened, storage.view);
   const { index: upTo } = state.applied;
   const { voters, outgoing, learners } = state.membership;
-  const member = freshMember(state.rows, [wish.from.nodeId, ...voters, ...outgoing, ...learners]);
+  const member = freshMember(state.rows, [request.from.nodeId, ...voters, ...outgoing, ...learners]);
   const chain = Buffer.from(state.trail.head).toString("hex");
-  const { clusterId, from, address } = wish;
+  const { clusterId, from, address } = request;
   const decision = decideRecover(state.rows, { old: from.nodeId, clusterId, member, address, upTo, chain });
   if (isRejection(decision)) return { unusable: "nothing", why: decision.message, hint: decision.hint };
   const before = describe(g, member, committed, chain);
-  const at = Math.max(wish.now, state.at);
-  const payload = encodeEntry({ at, actor: wish.actor, cause: "RecoverCluster", request: null, events: decision.events });
+  const at = Math.max(request.now, state.at);
+  const payload = encodeEntry({ at, actor: request.actor, cause: "RecoverCluster", request: null, events: decision.events });
   const term = Math.max(boot.hard.term, boot.last.term) + 1;
   const closing = closingEntries(state.membership, member, boot.last, term, payload);
   await storage.close();
@@ -211,18 +211,18 @@ async function applyRest({ state, disk }: OpenedState, log: LogView): Promise<vo
 }
 
 function describe(g: Going, id: NodeId, committed: Index, chain: string): Omit<Recovered, "last"> {
-  const { wish, storage, verdict, opened } = g;
+  const { request, storage, verdict, opened } = g;
   const { rows, membership, applied, at } = opened.state;
   const nodes = allMembers(rows);
   const cluster = theCluster(rows);
-  const own = nodes.find((row) => row.member === wish.from.nodeId);
+  const own = nodes.find((row) => row.member === request.from.nodeId);
   invariant(cluster !== undefined && own !== undefined, "what was decided on has a cluster and the member's node");
   const others = nodes.filter((row) => row !== own && !row.left).map(({ name, member, address }) => ({ name, member, address }));
   return {
-    cluster: { name: cluster.id, old: cluster.row.clusterId, id: wish.clusterId },
+    cluster: { name: cluster.id, old: cluster.row.clusterId, id: request.clusterId },
     node: own.name,
-    member: { old: wish.from.nodeId, id },
-    address: wish.address ?? own.address ?? "",
+    member: { old: request.from.nodeId, id },
+    address: request.address ?? own.address ?? "",
     verdict,
     voters: membership.voters,
     outgoing: membership.outgoing,

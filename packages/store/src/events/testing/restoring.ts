@@ -1,25 +1,25 @@
 /** A cluster of one with Aether's own nouns, in which things are restored. */
 import type { Command } from "@aether/core/kernel/command";
 import { registry } from "@aether/core/registry";
-import type { Wish } from "@aether/core/restoration/wish";
+import type { DesiredThing } from "@aether/core/restoration/desired-thing";
 import type { Answer } from "../../types.ts";
 import { OneMember } from "./one-member.ts";
 import type { MemberOptions } from "./one-member.ts";
 
 export const set = (id: string, value: unknown): Command => ({ type: "SetSetting", id, value });
-export const wish = (id: string, version: number, value: unknown): Wish => ({
+export const desired = (id: string, version: number, value: unknown): DesiredThing => ({
   noun: "setting",
   id,
   version,
   wanted: { value, description: "" },
 });
-export const gone = (id: string, version: number): Wish => ({ noun: "setting", id, version, absent: true });
+export const gone = (id: string, version: number): DesiredThing => ({ noun: "setting", id, version, absent: true });
 
 export const begin = (id: string, things: number, parts: number): Command => {
   const source = { commit: null, index: 1, at: 1 };
   return { type: "BeginRestore", id, source, things, parts };
 };
-export const stage = (id: string, part: number, things: readonly Wish[]): Command => ({
+export const stage = (id: string, part: number, things: readonly DesiredThing[]): Command => ({
   type: "StageRestorePart",
   id: `${id}/${part}`,
   things,
@@ -35,7 +35,7 @@ export async function arranged(options: MemberOptions = {}): Promise<OneMember> 
 }
 
 /** Begins and stages; each part is what it brings. */
-export async function staged(member: OneMember, id: string, ...parts: readonly (readonly Wish[])[]): Promise<void> {
+export async function staged(member: OneMember, id: string, ...parts: readonly (readonly DesiredThing[])[]): Promise<void> {
   const things = parts.reduce((sum, part) => sum + part.length, 0);
   const commands = [begin(id, things, parts.length), ...parts.map((part, i) => stage(id, i + 1, part))];
   for (const command of commands) ok(await member.ask(command));

@@ -5,7 +5,7 @@ import { idCharsMax, nounCharsMax, partThingsMax } from "./events.ts";
 import type { ChangingThing } from "./planned-world.ts";
 
 /** What is wanted of a thing that the plan found at `version`, and with this index if it says so; unless it should be absent. */
-export interface Wish extends Omit<ChangingThing, "index"> {
+export interface DesiredThing extends Omit<ChangingThing, "index"> {
   readonly index?: number;
   readonly wanted?: unknown;
 }
@@ -14,17 +14,17 @@ export interface Wish extends Omit<ChangingThing, "index"> {
 const wantedBytesMax = jsonBytesMax + 4_096;
 const wantedLevelsMax = 66;
 
-/** What the wishes of a part should have been; null for those that are. */
-export function wishesFault(things: unknown): string | null {
+/** What the desired things of a part should have been; null for those that are. */
+export function desiredThingsFault(things: unknown): string | null {
   if (!Array.isArray(things) || things.length === 0 || things.length > partThingsMax) return `1 to ${partThingsMax} things`;
   for (const [at, thing] of things.entries()) {
-    const fault = wishFault(thing);
+    const fault = thingFault(thing);
     if (fault !== null) return `of thing ${at + 1} ${fault}`;
   }
   return null;
 }
 
-function wishFault(thing: unknown): string | null {
+function thingFault(thing: unknown): string | null {
   if (typeof thing !== "object" || thing === null || Array.isArray(thing)) return "its fields";
   const { noun, id, version, index = 0, absent, ...more } = thing as Readonly<Record<string, unknown>>;
   if (!isText(noun, nounCharsMax)) return `a noun: text of at most ${nounCharsMax} characters`;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { BackupFacet } from "../kernel/noun.ts";
+import type { BackupCodec } from "../kernel/noun.ts";
 import { registry } from "../registry.ts";
-import { upcastWanted } from "./facet-version.ts";
+import { upcastWanted } from "./codec-version.ts";
 import { BackupFault } from "./thing-files.ts";
 
 describe("what was wanted in an older form", () => {
@@ -12,7 +12,7 @@ describe("what was wanted in an older form", () => {
       1: (old) => ({ on: old === "on", colour: "white" }),
       2: (old) => ({ ...(old as object), dimmed: false }),
     },
-  } satisfies Partial<BackupFacet> as unknown as BackupFacet;
+  } satisfies Partial<BackupCodec> as unknown as BackupCodec;
 
   it("is brought to the form of today step by step", () => {
     expect(upcastWanted(lamps, 1, "on")).toEqual({ on: true, colour: "white", dimmed: false });
