@@ -7,7 +7,7 @@ it.each([
   ["findSecret", () => import("@aether/cli/provision/cluster-plan")],
   ["memberNameAt", () => import("@aether/cli/recover/old-members")],
   ["settingsTable", () => import("@aether/cli/settings/table")],
-  ["readAll readAudit readHistory", () => import("@aether/node/gateway/operations")],
+  ["readAll readAudit readHistory", () => import("@aether/node/server/released-operations")],
   ["isPermitted", () => import("@aether/cloud/azure/preflight")],
   ["featureLevel", () => import("@aether/core/cluster-rules/decide")],
   ["pushHint", () => import("@aether/node/backup/pusher")],

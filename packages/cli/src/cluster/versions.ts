@@ -1,5 +1,5 @@
 /** Which versions the members run, and what an upgrade waits for: a part of `aether cluster status`. */
-import type { UpgradeAnswer } from "@aether/core/api/upgrades";
+import type { UpgradeAnswer } from "@aether/core/upgrade/routes";
 import type { UpgradeRow } from "@aether/core/upgrade/state";
 import { settledDayMs, versionOf } from "@aether/core/upgrade/versions";
 import type { Api } from "../context/api.ts";

@@ -1,8 +1,13 @@
 /** The cluster's HTTP API as the commands use it. The shapes are core's; only their types come along. */
-import type * as backups from "@aether/core/api/backup-shapes";
-import type * as instances from "@aether/core/api/instances";
-import type * as operators from "@aether/core/api/operators";
-import type * as shapes from "@aether/core/api/shapes";
+import type * as backups from "@aether/core/backup-job/shapes";
+import type * as instances from "@aether/core/fleet/routes";
+import type * as operators from "@aether/core/operator/routes";
+import type * as member from "@aether/core/api/member-routes";
+import type * as cluster from "@aether/core/cluster-rules/routes";
+import type * as roster from "@aether/core/roster/routes";
+import type * as settings from "@aether/core/setting/routes";
+import type * as log from "@aether/core/api/log-routes";
+import type * as shapes from "@aether/core/kernel/route-shapes";
 import type { Manifest } from "@aether/core/backup/manifest";
 import type { DomainEvent } from "@aether/core/kernel/event";
 import type { LinesCall } from "@aether/node/client/feed-reader";
@@ -35,20 +40,20 @@ export interface Api {
   close(): void;
 }
 
-export type MemberAnswer = (typeof shapes.MemberAnswer)["Type"];
-export type ClusterAnswer = (typeof shapes.ClusterAnswer)["Type"];
-export type NodeAnswer = (typeof shapes.NodeAnswer)["Type"];
-export type NodesAnswer = (typeof shapes.NodesAnswer)["Type"];
-export type SettingAnswer = (typeof shapes.SettingAnswer)["Type"];
-export type SettingsAnswer = (typeof shapes.SettingsAnswer)["Type"];
+export type MemberAnswer = (typeof member.MemberAnswer)["Type"];
+export type ClusterAnswer = (typeof cluster.ClusterAnswer)["Type"];
+export type NodeAnswer = (typeof roster.NodeAnswer)["Type"];
+export type NodesAnswer = (typeof roster.NodesAnswer)["Type"];
+export type SettingAnswer = (typeof settings.SettingAnswer)["Type"];
+export type SettingsAnswer = (typeof settings.SettingsAnswer)["Type"];
 export type InstancesAnswer = (typeof instances.InstancesAnswer)["Type"];
 export type InstanceAnswer = (typeof instances.InstanceAnswer)["Type"];
 export type OperatorAnswer = (typeof operators.OperatorAnswer)["Type"];
 export type OperatorsAnswer = (typeof operators.OperatorsAnswer)["Type"];
 export type CertificateAnswer = (typeof operators.CertificateAnswer)["Type"];
 export type Written = (typeof shapes.Written)["Type"];
-export type SettingWritten = (typeof shapes.SettingWritten)["Type"];
-export type AuditAnswer = (typeof shapes.AuditAnswer)["Type"];
+export type SettingWritten = (typeof settings.SettingWritten)["Type"];
+export type AuditAnswer = (typeof log.AuditAnswer)["Type"];
 
 export type BackupsAnswer = (typeof backups.BackupsAnswer)["Type"];
 /** One commit, with its manifest as this version writes them. */
@@ -62,5 +67,5 @@ export type PushAnswer = (typeof backups.PushAnswer)["Type"];
 export type RestorationAnswer = (typeof backups.RestorationAnswer)["Type"];
 
 /** Entries with their events as events: type, v, id, and the fields of the type. */
-export type EntryAnswer = Omit<(typeof shapes.EntryAnswer)["Type"], "events"> & { readonly events: readonly DomainEvent[] };
-export type HistoryAnswer = Omit<(typeof shapes.HistoryAnswer)["Type"], "entries"> & { readonly entries: readonly EntryAnswer[] };
+export type EntryAnswer = Omit<(typeof log.EntryAnswer)["Type"], "events"> & { readonly events: readonly DomainEvent[] };
+export type HistoryAnswer = Omit<(typeof log.HistoryAnswer)["Type"], "entries"> & { readonly entries: readonly EntryAnswer[] };

@@ -1,5 +1,5 @@
 /** `aether cluster upgrade --finalize`: the feature level rises now, and not after a day. */
-import type { FinalizeAnswer } from "@aether/core/api/upgrades";
+import type { FinalizeAnswer } from "@aether/core/upgrade/routes";
 import type { ClusterView } from "../members/members.ts";
 import type { Connection } from "../context/connection.ts";
 import type { Invocation } from "../shell/command.ts";

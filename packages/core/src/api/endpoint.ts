@@ -1,18 +1,41 @@
-/** What the groups of the API's declaration have in common. */
+/** Turns a route into an endpoint of `effect/http-api`. */
 import * as Schema from "effect/Schema";
+import * as HttpApiEndpoint from "effect/http-api/HttpApiEndpoint";
+import * as HttpApiSchema from "effect/http-api/HttpApiSchema";
 import * as OpenApi from "effect/http-api/OpenApi";
-import { between } from "../kernel/fields.ts";
+import { writeHeaders } from "../kernel/route-shapes.ts";
+import { fillPath, type Route } from "../kernel/route.ts";
 import { Problems } from "./problem.ts";
+
+type Untyped = Schema.Codec<unknown, never>;
+
+export function endpointOf(key: string, route: Route) {
+  const { params, query, payload, raw } = route;
+  const path = fillPath(route.path, (name) => `:${name}`) as Route["path"];
+  const schemas = {
+    params,
+    query,
+    headers: route.headers ?? (route.command === undefined ? undefined : writeHeaders),
+    payload: raw === undefined || payload === undefined ? payload : encodedAs("application/octet-stream", payload),
+    success: successOf(route),
+  };
+  // The route's own type has checked its schemas against its functions.
+  const options = { ...(schemas as unknown as Record<keyof typeof schemas, Untyped>), error: Problems };
+  return HttpApiEndpoint.make(route.method as "POST")(key, path, options)
+    .annotateMerge(says(route.summary, route.description))
+    .annotate(OpenApi.Override, { "x-roles": route.roles });
+}
 
 export const says = (summary: string, description = "") =>
   OpenApi.annotations(description === "" ? { summary } : { summary, description });
 
-/** A whole number in a query. */
-export const wholeNumber = (low: number, high: number) => Schema.NumberFromString.pipe(Schema.decodeTo(between(low, high)));
+function successOf({ success = Schema.Unknown, etag, raw }: Route): Schema.Top {
+  if (raw !== undefined) return encodedAs(raw, success);
+  return etag === true ? HttpApiSchema.WithHeaders(success, { etag: Schema.String }) : success;
+}
 
-/** `Idempotency-Key`: the same key gets the first answer again. `If-Match`: refused as `stale` unless the thing has this version. */
-const writeHeaders = {
-  "idempotency-key": Schema.optionalKey(Schema.String),
-  "if-match": Schema.optionalKey(Schema.String),
-};
-export const write = { headers: writeHeaders, error: Problems } as const;
+function encodedAs(contentType: string, schema: Schema.Top): Schema.Top {
+  if (contentType.endsWith("json")) return schema.pipe(HttpApiSchema.asJson({ contentType }));
+  if (contentType.startsWith("text/")) return Schema.String.pipe(HttpApiSchema.asText({ contentType }));
+  return Schema.Uint8Array.pipe(HttpApiSchema.asUint8Array({ contentType }));
+}

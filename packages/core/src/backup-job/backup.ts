@@ -2,6 +2,7 @@
 import { defineNoun } from "../kernel/noun.ts";
 import { backupRules } from "./decide.ts";
 import { backupEvents } from "./events.ts";
+import { backupRoutes, repositoryRoutes } from "./routes.ts";
 import { backups, evolveBackup } from "./state.ts";
 
 export const backup = defineNoun({
@@ -9,4 +10,5 @@ export const backup = defineNoun({
   events: backupEvents,
   commands: backupRules,
   evolve: evolveBackup,
+  routes: [backupRoutes, repositoryRoutes],
 });

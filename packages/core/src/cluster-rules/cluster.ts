@@ -6,6 +6,7 @@ import { defineNoun } from "../kernel/noun.ts";
 import { clusterRules } from "./decide.ts";
 import { clusterEvents } from "../cluster/events.ts";
 import { clusterRowOf, observedOfCluster, restoreCluster } from "../cluster/restore.ts";
+import { clusterRoutes } from "./routes.ts";
 import { clusters, evolveCluster } from "../cluster/state.ts";
 
 export const cluster = defineNoun({
@@ -13,6 +14,7 @@ export const cluster = defineNoun({
   events: clusterEvents,
   commands: clusterRules,
   evolve: evolveCluster,
+  routes: [clusterRoutes],
   backup: {
     folder: "cluster",
     boundToCluster: true,

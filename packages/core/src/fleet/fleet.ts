@@ -2,6 +2,7 @@
 import { defineNoun } from "../kernel/noun.ts";
 import { fleetRules } from "./decide.ts";
 import { fleetEvents } from "./events.ts";
+import { fleetRoutes } from "./routes.ts";
 import { evolveFleet, instanceConditions } from "./state.ts";
 
 export const fleet = defineNoun({
@@ -9,4 +10,5 @@ export const fleet = defineNoun({
   events: fleetEvents,
   commands: fleetRules,
   evolve: evolveFleet,
+  routes: [fleetRoutes],
 });

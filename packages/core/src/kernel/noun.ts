@@ -1,6 +1,7 @@
 import type { CommandType, Rejection } from "./command.ts";
 import type { Controller } from "./controller.ts";
 import type { DomainEvent, EventContext, FieldSummary, FormerName } from "./event.ts";
+import type { RouteGroup } from "./route.ts";
 import type { Table, World } from "./world.ts";
 
 /**
@@ -60,6 +61,8 @@ export interface Noun<R = unknown> extends Table<R> {
   readonly controller?: Controller;
   /** Without it the noun's things are in no backup. */
   readonly backup?: BackupCodec<R>;
+  /** Its part of the HTTP API. */
+  readonly routes?: readonly RouteGroup[];
 }
 
 /** A noun as its folder declares it: `evolve` and `expand` take the union of its own events. */

@@ -2,6 +2,7 @@
 import { defineNoun } from "../kernel/noun.ts";
 import { operatorRules } from "./decide.ts";
 import { operatorEvents } from "./events.ts";
+import { operatorRoutes } from "./routes.ts";
 import { evolveOperator, operators } from "./state.ts";
 
 export const operator = defineNoun({
@@ -9,4 +10,5 @@ export const operator = defineNoun({
   events: operatorEvents,
   commands: operatorRules,
   evolve: evolveOperator,
+  routes: [operatorRoutes],
 });

@@ -3,6 +3,7 @@ import { defineNoun } from "../kernel/noun.ts";
 import { settingRules } from "./decide.ts";
 import { settingEvents } from "./events.ts";
 import { checkSettings, restoreSetting } from "./restore.ts";
+import { settingRoutes } from "./routes.ts";
 import { evolveSetting, settings, type SettingRow } from "./state.ts";
 
 export const setting = defineNoun({
@@ -10,6 +11,7 @@ export const setting = defineNoun({
   events: settingEvents,
   commands: settingRules,
   evolve: evolveSetting,
+  routes: [settingRoutes],
   backup: {
     folder: "settings",
     v: 1,

@@ -2,6 +2,7 @@
 import { defineNoun } from "../kernel/noun.ts";
 import { upgradeRules } from "./decide.ts";
 import { upgradeEvents } from "./events.ts";
+import { upgradeRoutes, bundleRoutes } from "./routes.ts";
 import { evolveUpgrade, upgrades } from "./state.ts";
 
 export const upgrade = defineNoun({
@@ -9,4 +10,5 @@ export const upgrade = defineNoun({
   events: upgradeEvents,
   commands: upgradeRules,
   evolve: evolveUpgrade,
+  routes: [upgradeRoutes, bundleRoutes],
 });

@@ -1,14 +1,13 @@
 /** What the API's routes about backups do: what there is, what a commit holds and changed, whether it is sound, and what is asked for. */
-import type * as shapes from "@aether/core/api/backup-shapes";
-import { changesMax, listLimitDefault, thingsLimitDefault } from "@aether/core/api/backup-shapes";
+import type * as shapes from "@aether/core/backup-job/shapes";
+import { changesMax, listLimitDefault, thingsLimitDefault } from "@aether/core/backup-job/shapes";
 import { backupsOf } from "@aether/core/backup-job/state";
 import { BackupFault } from "@aether/core/backup/thing-files";
 import { reject, type Rejection } from "@aether/core/kernel/command";
-import { restorations } from "@aether/core/restoration/state";
 import type { BackupReader } from "@aether/store/backup/backup-reader";
 import { ObjectDamaged, type Oid } from "@aether/store/git/object";
 import { NoSuchCommit } from "@aether/store/git/repository";
-import { readPoint, submitCommand, type Asked, type OperationDeps, type Written } from "../gateway/operations.ts";
+import { readPoint, submitCommand, type Asked, type OperationDeps } from "../gateway/operations.ts";
 import { checkAudit } from "./audit-check.ts";
 import type { Behind } from "./catch-up.ts";
 import { backupFault } from "./fault.ts";
@@ -248,15 +247,3 @@ export async function pushBackup(d: BackupDeps, force: boolean): Answer<typeof s
 }
 
 const pushReasons = { diverged: "conflict", refused: "forbidden", unreachable: "not_ready", here: "not_ready" } as const;
-
-export const recordDrill = (d: BackupDeps, asked: Asked, result: typeof shapes.DrillRequest.Type): Promise<Written | Rejection> =>
-  submitCommand(d, asked, { type: "RecordDrill", id: d.cluster.name, ...result });
-
-export async function readRestoration(d: BackupDeps, id: string): Promise<Record<string, unknown> | Rejection> {
-  const point = await readPoint(d, "linearizable");
-  if (typeof point !== "number") return point;
-  const stored = d.store.world.get(restorations, id);
-  if (stored === undefined) return reject("not_found", `there is no restoration ${id}`, "the newest twenty are kept");
-  const { version, index, at, row } = stored;
-  return { id, ...(row as object), version, index, at };
-}

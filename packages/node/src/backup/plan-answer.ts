@@ -1,6 +1,6 @@
 /** Differences and plans as the API shows them: counted, the first ones field by field, and a digest over all of it. */
 import { createHash } from "node:crypto";
-import type * as shapes from "@aether/core/api/backup-shapes";
+import type * as shapes from "@aether/core/backup-job/shapes";
 import { changesOf, chosenBy, type KeptThing, type PlannedThing } from "@aether/core/backup/plan";
 import type { WantedThing } from "@aether/core/backup/thing-files";
 import { canonicalJson } from "@aether/core/kernel/canonical-json";

@@ -1,6 +1,6 @@
 /** Plans of restores and restores, as the API offers them: from a commit, or from any position that the log can still give. */
-import type * as shapes from "@aether/core/api/backup-shapes";
-import { thingsLimitDefault } from "@aether/core/api/backup-shapes";
+import type * as shapes from "@aether/core/backup-job/shapes";
+import { thingsLimitDefault } from "@aether/core/backup-job/shapes";
 import { chosenBy } from "@aether/core/backup/plan";
 import type { WantedThing } from "@aether/core/backup/thing-files";
 import { reject, type Rejection } from "@aether/core/kernel/command";

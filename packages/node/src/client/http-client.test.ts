@@ -6,7 +6,7 @@ import { afterEach, beforeAll, describe, expect, it } from "vitest";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";
 import { guardServer } from "../identity/guard.ts";
 import { clientTls, serverTls, type ClientTlsOptions, type TlsMaterial } from "../identity/tls.ts";
-import { notRunning } from "../server/not-running.ts";
+import { notRunning } from "../daemon/not-running.ts";
 import { openHttpClient, type HttpClient } from "./http-client.ts";
 
 const clusterId = "a".repeat(32);

@@ -7,7 +7,7 @@ import type { Watermark, Watermarks } from "../member/watermarks.ts";
 import { watermarksOfLeader } from "../member/watermarks.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import type { Aetherd } from "./aetherd-process.ts";
-import { processUsage } from "../process/usage.ts";
+import { processUsage, startedAt } from "../process/usage.ts";
 import { clusterRow, nodeRows } from "../member/rows.ts";
 import { version } from "../process/version.ts";
 
@@ -86,9 +86,6 @@ export function watermarksNow(watermarks: Watermarks, status: CoreStatus | null)
   if (status !== null) for (const [member, watermark] of watermarksOfLeader(status)) watermarks.raise(member, watermark);
   return watermarks.all();
 }
-
-/** Another one after each start, also where the process is the same. */
-export const startedAt = Math.round(performance.timeOrigin);
 
 const aheadOf = (ms: number): number => (ms > aheadLeastMs ? ms : 0);
 

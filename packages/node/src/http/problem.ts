@@ -1,5 +1,6 @@
 /** Refusals on the wire: `{reason, message, hint, index?}` as application/problem+json with the reason's HTTP status. */
-import type { ServerResponse } from "node:http";
+import { STATUS_CODES, type ServerResponse } from "node:http";
+import type { Duplex } from "node:stream";
 import { problemContentType, problemOf } from "@aether/core/api/problem";
 import { reasons, type Rejection } from "@aether/core/kernel/command";
 
@@ -12,4 +13,12 @@ export function sendProblem(res: ServerResponse, r: Rejection, index?: number, h
   const body = Buffer.from(`${JSON.stringify(problemOf(r, index))}\n`);
   res.writeHead(reasons[r.reason].status, { "content-type": problemContentType, "content-length": body.length, ...headers });
   res.end(body);
+}
+
+/** The same on a socket that no HTTP response owns. */
+export function refuseUpgrade(socket: Duplex, r: Rejection): void {
+  const body = JSON.stringify(problemOf(r));
+  const { status } = reasons[r.reason];
+  const headers = ["connection: close", `content-type: ${problemContentType}`, `content-length: ${Buffer.byteLength(body)}`];
+  socket.end([`HTTP/1.1 ${status} ${STATUS_CODES[status]}`, ...headers, "", body].join("\r\n"));
 }

@@ -3,12 +3,21 @@ import { settings } from "@aether/core/setting/state";
 import { readdirSync } from "node:fs";
 import { backups } from "@aether/core/backup-job/state";
 import { allMembers } from "@aether/core/node/state";
+import type { NodeFile } from "@aether/core/config/node-file";
 import type { EventStore } from "@aether/store/types";
-import type { Aetherd } from "../daemon/aetherd-process.ts";
 import { clusterRow } from "../member/rows.ts";
 import { version } from "../process/version.ts";
 import type { RunningMember } from "../member/member.ts";
 import type { Labels, Metric } from "./text-format.ts";
+
+export interface MetricSources {
+  readonly phase:
+    | { readonly p: "running"; readonly services: { readonly member: RunningMember } }
+    | { readonly p: "opening" | "waiting" | "vouching" | "ended" };
+  readonly configuration: Pick<NodeFile, "cluster" | "node">;
+  readonly tls: { readonly until: number };
+  readonly stalls: { readonly count: number; readonly ms: number };
+}
 
 const gauge = (name: string, help: string, value: number | null, labels: Labels = {}): Metric => ({
   name,
@@ -18,7 +27,7 @@ const gauge = (name: string, help: string, value: number | null, labels: Labels 
 });
 const counter = (name: string, help: string, value: number): Metric => ({ name, type: "counter", help, samples: [{ value }] });
 
-export function memberMetrics(d: Aetherd): readonly Metric[] {
+export function memberMetrics(d: MetricSources): readonly Metric[] {
   const { phase, configuration, tls } = d;
   const { cluster, node } = configuration;
   const running = phase.p === "running" ? phase.services.member : null;

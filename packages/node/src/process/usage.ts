@@ -12,3 +12,6 @@ function readBytes(): number {
     return 0;
   }
 }
+
+/** Another one after each start, also where the process is the same. */
+export const startedAt = Math.round(performance.timeOrigin);

@@ -1,44 +1,36 @@
-/** The API's endpoints about backups (core/api/backups.ts declares them), each joined to the operation that does it. */
-import { AetherApi } from "@aether/core/api/api";
-import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder";
+/** Handlers of the routes of backups. */
+import { backupRoutes, repositoryRoutes } from "@aether/core/backup-job/routes";
 import {
   diffBackup,
   listBackups,
   pushBackup,
-  readRestoration,
-  recordDrill,
   showBackup,
   triggerBackup,
   verifyBackup,
+  type BackupDeps,
 } from "../backup/operations.ts";
+import { makeRepositoryRoutes } from "../backup/repository-routes.ts";
 import { planRestoration, restoreBackup } from "../backup/restore-operations.ts";
-import { askedOf, type CallOf, type Running } from "./handler-parts.ts";
+import { handle, handleLong, handleRaw, type Handler } from "./handler.ts";
 import { withLong } from "./lists.ts";
-import { streamed } from "./long-answer.ts";
 
 const defaultCause = "asked for";
 
-export const backupsGroup = (running: Running, callOf: CallOf) =>
-  HttpApiBuilder.group(AetherApi, "backups", (group) =>
-    group
-      .handle("list", ({ query }) => running((o) => listBackups(o, query.limit)))
-      .handle("trigger", ({ request, payload }) =>
-        running((o) => triggerBackup(o, askedOf(callOf(request), {}), payload.cause ?? defaultCause)),
-      )
-      .handle("show", ({ params }) => running((o) => showBackup(o, params.commit)))
-      .handle("diff", ({ request, params, query }) =>
-        streamed(running, request, async (o) => withLong("things", await diffBackup(o, params.commit, query))),
-      )
-      .handle("verify", ({ payload }) => running((o) => verifyBackup(o, payload.commit)))
-      .handle("plan", ({ request, payload }) =>
-        streamed(running, request, async (o) => withLong("things", await planRestoration(o, payload))),
-      )
-      .handle("restore", ({ request, headers, payload }) =>
-        running((o) => restoreBackup(o, askedOf(callOf(request), headers), payload)),
-      )
-      .handle("push", ({ payload }) => running((o) => pushBackup(o, payload.force === true)))
-      .handle("drill", ({ request, headers, payload }) =>
-        running((o) => recordDrill(o, askedOf(callOf(request), headers), payload)),
-      )
-      .handle("restoration", ({ params }) => running((o) => readRestoration(o, params.id))),
-  );
+export function backupHandlers(): Handler<BackupDeps>[] {
+  const { routes } = backupRoutes;
+  const repository = makeRepositoryRoutes();
+  return [
+    handle(routes.list, (d, { query }) => listBackups(d, query.limit)),
+    handle(routes.trigger, (d, request) => triggerBackup(d, request, request.payload.cause ?? defaultCause)),
+    handle(routes.show, (d, { params }) => showBackup(d, params.commit)),
+    handleLong(routes.diff, async (d, { params, query }) => withLong("things", await diffBackup(d, params.commit, query))),
+    handle(routes.verify, (d, { payload }) => verifyBackup(d, payload.commit)),
+    handleLong(routes.plan, async (d, { payload }) => withLong("things", await planRestoration(d, payload))),
+    handle(routes.restore, (d, request) => restoreBackup(d, request, request.payload)),
+    handle(routes.push, (d, { payload }) => pushBackup(d, payload.force === true)),
+    handleRaw(repositoryRoutes.routes.list, ({ backups }, { res }) => repository.serve(backups.home, backups.writes, null, res)),
+    handleRaw(repositoryRoutes.routes.file, ({ backups }, { res, call }) =>
+      repository.serve(backups.home, backups.writes, call.url.pathname.split("/").at(-1) ?? "", res),
+    ),
+  ];
+}

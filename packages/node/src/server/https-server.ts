@@ -1,21 +1,20 @@
 /**
  * The one HTTPS server of a node: API, command streams and peers share a port. Who is there is settled from the
- * certificate at the handshake, before a byte of HTTP is parsed; who may do what is the table in access.ts.
+ * certificate at the handshake, before a byte of HTTP is parsed; who may do what is in route-policy.ts.
  */
-import { STATUS_CODES, type IncomingMessage, type ServerResponse } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer } from "node:https";
 import type { AddressInfo, Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
-import { problemContentType, problemOf } from "@aether/core/api/problem";
-import { reasons, reject, type Rejection } from "@aether/core/kernel/command";
+import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { Identity } from "@aether/core/kernel/event";
 import type { PeerIdentity } from "../identity/certificate-identity.ts";
 import { guardServer, identityOf } from "../identity/guard.ts";
 import { serverTls, type TlsMaterial } from "../identity/tls.ts";
-import { judge, type RoutePolicy } from "./route-policy.ts";
+import { judge, type Matched } from "./route-policy.ts";
 import { ownConnections, type Connections } from "./connections.ts";
-import { sendProblem } from "../http/problem.ts";
+import { refuseUpgrade, sendProblem } from "../http/problem.ts";
 
 export interface HttpsServerOptions {
   readonly host: string;
@@ -33,11 +32,10 @@ export interface HttpsServerOptions {
   readonly onUpgrade: (req: IncomingMessage, socket: Duplex, head: Buffer, call: Call) => void;
 }
 
-/** A request that came through its door. */
-export interface Call {
+/** A request that the route policy has admitted. */
+export interface Call extends Matched {
   readonly caller: Identity;
   readonly url: URL;
-  readonly door: RoutePolicy;
   readonly address: string;
 }
 
@@ -93,7 +91,12 @@ export async function openHttpsServer(options: HttpsServerOptions): Promise<Http
   server.on("upgrade", (req, socket, head) => {
     socket.on("error", () => socket.destroy());
     o.connections.uses(req.socket);
-    admit(o, req, (call) => o.onUpgrade(req, socket, head, call), upgradeRefuserOf(socket));
+    admit(
+      o,
+      req,
+      (call) => o.onUpgrade(req, socket, head, call),
+      (r) => refuseUpgrade(socket, r),
+    );
   });
   await new Promise<void>((resolve, fail) => {
     server.once("error", fail);
@@ -121,7 +124,7 @@ function admitConnection(o: HttpsServerOptions, who: PeerIdentity, socket: TLSSo
   if (refusal === null) return true;
   o.onRefused("connect: revoked", `${who.role}:${who.name}`, plainAddress(socket.remoteAddress ?? ""));
   socket.on("error", () => socket.destroy());
-  socket.once("data", () => upgradeRefuserOf(socket)(refusal));
+  socket.once("data", () => refuseUpgrade(socket, refusal));
   setTimeout(() => socket.destroy(), refusedMs).unref();
   return false;
 }
@@ -145,15 +148,15 @@ function admit(
   const method = req.method ?? "GET";
   const address = plainAddress(req.socket.remoteAddress ?? "");
   const verdict = judge(caller.role, method, url.pathname);
-  if (verdict.v === "open") return enter({ caller, url, door: verdict.door, address });
+  if (verdict.v === "open") return enter({ caller, url, route: verdict.route, door: verdict.route, address });
   if (verdict.v === "noSuchPath") return refuse(reject("not_found", `there is nothing at ${url.pathname}`, "see /openapi.json"));
   if (verdict.v === "noSuchMethod") {
     const allow = verdict.allowed.join(", ");
     return refuse(reject("invalid", `${method} is not possible on ${url.pathname}`, `it takes ${allow}`), { allow });
   }
-  o.onRefused(`${method} ${verdict.door.path}`, `${caller.role}:${caller.name}`, address);
+  o.onRefused(`${method} ${verdict.route.path}`, `${caller.role}:${caller.name}`, address);
   const who = `a certificate of role ${caller.role}`;
-  const hint = `it takes one of role ${verdict.door.roles.join(" or ")}${verdict.door.roles.includes("operator") ? ": ask an operator" : ""}`;
+  const hint = `it takes one of role ${verdict.route.roles.join(" or ")}${verdict.route.roles.includes("operator") ? ": ask an operator" : ""}`;
   refuse(reject("forbidden", `${who} may not ${method} ${url.pathname}`, hint));
 }
 
@@ -169,15 +172,6 @@ const refuserOf =
   (res: ServerResponse): Refuser =>
   (r, headers) =>
     sendProblem(res, r, undefined, { connection: "close", ...headers });
-
-function upgradeRefuserOf(socket: Duplex): Refuser {
-  return (r) => {
-    const body = JSON.stringify(problemOf(r));
-    const { status } = reasons[r.reason];
-    const headers = ["connection: close", `content-type: ${problemContentType}`, `content-length: ${Buffer.byteLength(body)}`];
-    socket.end([`HTTP/1.1 ${status} ${STATUS_CODES[status]}`, ...headers, "", body].join("\r\n"));
-  };
-}
 
 /** IPv4 as people write it, also when it came in over an IPv6 listener. */
 const plainAddress = (address: string): string => address.replace(/^::ffff:/, "");

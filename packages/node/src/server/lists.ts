@@ -1,9 +1,10 @@
 /** The reads whose answers may be long. Each says how to get its items; long-answer.ts fetches them as the client reads. */
-import { auditLimitMax } from "@aether/core/api/api";
+import { auditLimitMax } from "@aether/core/api/log-routes";
 import { reject, type Rejection } from "@aether/core/kernel/command";
-import type { Stored } from "@aether/core/kernel/world";
+import type { RouteList } from "@aether/core/kernel/route";
+import { tableName, type Stored, type World } from "@aether/core/kernel/world";
 import { readTurns } from "@aether/store/turns";
-import type { IdRange } from "@aether/store/types";
+import type { EventStore, IdRange, Listing } from "@aether/store/types";
 import { entryBatches } from "../http/entry-batches.ts";
 import { compacted, showEntry } from "../http/events-feed.ts";
 import { readPoint, type Consistency, type OperationDeps } from "../gateway/operations.ts";
@@ -12,6 +13,7 @@ import { readPoint, type Consistency, type OperationDeps } from "../gateway/oper
 export interface LongAnswer {
   readonly head: object;
   readonly name: string;
+  /** An undefined item is not sent; it lets the writer yield to the event loop while a filter skips rows. */
   readonly batches: AsyncIterable<Iterable<unknown>> | Iterable<Iterable<unknown>>;
   /** Asked after the last item. */
   readonly next?: () => string | undefined;
@@ -24,37 +26,63 @@ interface Page {
 }
 type LogPage = Page & { readonly from?: number };
 
-export interface ListOf {
-  readonly noun: string;
-  /** Of the answer's array. */
-  readonly name: string;
-  readonly show: (stored: Stored) => unknown;
-}
-
 const historyLimitDefault = 100;
+const openAttemptsMax = 5;
 
-/** The things of a noun, by id, all of one index. */
-export async function listRows(
+/** One item for each id of the list's tables, by id, all of one index. */
+export async function listTables<R extends { readonly query: Page & IdRange }>(
   d: OperationDeps,
-  { noun, name, show }: ListOf,
-  query: Page & IdRange,
+  { name, tables, show }: RouteList<R>,
+  request: R,
 ): Promise<LongAnswer | Rejection> {
+  const { query } = request;
   const at = await readPoint(d, query.consistency ?? "linearizable");
   if (typeof at !== "number") return at;
-  const listing = await d.store.list(noun, query);
+  const nouns = tables.map(tableName);
+  const listings = await openAtOneIndex(d.store, nouns, query);
+  if ("rejected" in listings) return listings;
   let next: string | undefined;
-  function* page(): Generator {
+  function* page(all: readonly Listing[]): Generator {
     let [count, last] = [0, ""];
-    for (const stored of listing.rows) {
-      if (count++ === query.limit) {
-        next = last;
-        return;
+    for (const [id, rows] of byId(all)) {
+      const get = ((table, wanted) => (wanted === id ? rows[nouns.indexOf(tableName(table))] : undefined)) as World["get"];
+      const item = show({ get }, id, request);
+      if (item !== undefined) {
+        if (count++ === query.limit) {
+          next = last;
+          return;
+        }
+        last = id;
       }
-      last = stored.id;
-      yield show(stored);
+      yield item;
     }
   }
-  return { head: { index: listing.index }, name, batches: [page()], next: () => next, close: () => listing.close() };
+  const close = (): void => listings.forEach((listing) => listing.close());
+  return { head: { index: listings[0]?.index }, name, batches: [page(listings)], next: () => next, close };
+}
+
+/** A listing begins when its table is sorted. The store keeps the order, so at the next attempt all begin in the same turn. */
+async function openAtOneIndex(store: EventStore, nouns: readonly string[], range: IdRange): Promise<Listing[] | Rejection> {
+  for (let attempt = 0; attempt < openAttemptsMax; attempt++) {
+    const listings = await Promise.all(nouns.map((noun) => store.list(noun, range)));
+    if (listings.every(({ index }) => index === listings[0]?.index)) return listings;
+    for (const listing of listings) listing.close();
+  }
+  return reject("overloaded", "the list changes faster than it can be sorted", "try again");
+}
+
+/** Merges listings: each id once, with its row in each listing. */
+function* byId(listings: readonly Listing[]): Generator<readonly [string, readonly (Stored | undefined)[]]> {
+  const cursors = listings.map(({ rows }): Iterator<Stored, undefined> => rows[Symbol.iterator]());
+  const heads = cursors.map((cursor) => cursor.next().value);
+  for (;;) {
+    let id: string | undefined;
+    for (const head of heads) if (head !== undefined && (id === undefined || head.id < id)) id = head.id;
+    if (id === undefined) return;
+    const rows = heads.map((head) => (head?.id === id ? head : undefined));
+    yield [id, rows];
+    for (let i = 0; i < rows.length; i++) if (rows[i] !== undefined) heads[i] = cursors[i]?.next().value;
+  }
 }
 
 /** The entries about one thing, oldest first, from an index on. */

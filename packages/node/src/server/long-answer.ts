@@ -3,31 +3,11 @@
  * piece by piece too (client/list-reader.ts).
  */
 import type { ServerResponse } from "node:http";
-import { toServerResponse } from "@effect/platform-node/NodeHttpServerRequest";
-import * as Effect from "effect/Effect";
-import type { HttpServerRequest } from "effect/http/HttpServerRequest";
-import * as HttpServerResponse from "effect/http/HttpServerResponse";
-import type { Rejection } from "@aether/core/kernel/command";
-import type { BackupDeps } from "../backup/operations.ts";
-import type { Running } from "./handler-parts.ts";
 import type { LongAnswer } from "./lists.ts";
 import { PacedWriter } from "../http/paced-writer.ts";
 
 /** An open list keeps old rows in memory, so its reader cannot pause for ever. */
 const readerPatienceMs = 60_000;
-
-/** For a handler of HttpApi, which leaves a response alone that has been ended. */
-export const streamed = (
-  running: Running,
-  request: HttpServerRequest,
-  work: (o: BackupDeps) => Promise<LongAnswer | Rejection>,
-) =>
-  running(async (o) => {
-    const answer = await work(o);
-    if ("rejected" in answer) return answer;
-    await sendLongAnswer(toServerResponse(request) as ServerResponse, answer);
-    return {};
-  }).pipe(Effect.as(HttpServerResponse.empty()));
 
 /** Ends the response in any case; one that is not whole ends with a broken connection. */
 export async function sendLongAnswer(res: ServerResponse, answer: LongAnswer, patienceMs = readerPatienceMs): Promise<void> {
@@ -36,8 +16,9 @@ export async function sendLongAnswer(res: ServerResponse, answer: LongAnswer, pa
     res.setHeader("content-type", "application/json");
     await writer.write([{ ...answer.head, [answer.name]: [] }], (head) => JSON.stringify(head).slice(0, -"]}".length));
     let count = 0;
+    const line = (item: unknown): string => (item === undefined ? "" : `${count++ === 0 ? "" : ","}\n${JSON.stringify(item)}`);
     for await (const batch of answer.batches) {
-      if (!(await writer.write(batch, (item) => `${count++ === 0 ? "" : ","}\n${JSON.stringify(item)}`))) break;
+      if (!(await writer.write(batch, line))) break;
     }
     const next = answer.next?.();
     writer.end(next === undefined ? "\n]}\n" : `\n],"next":${JSON.stringify(next)}}\n`);

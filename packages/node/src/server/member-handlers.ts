@@ -1,28 +1,38 @@
-/** The API's endpoints of a member for itself (core/api/member.ts declares them). */
-import { AetherApi } from "@aether/core/api/api";
+/** Handlers of what an operator asks of one member for itself. */
+import { memberRoutes } from "@aether/core/api/member-routes";
+import { clusterRoutes, type BootstrapRequest } from "@aether/core/cluster-rules/routes";
 import { reject, type Rejection } from "@aether/core/kernel/command";
-import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder";
-import type { Aetherd } from "../daemon/aetherd-process.ts";
-import { exitCodes } from "../process/exit-codes.ts";
-import { startedAt } from "../daemon/own-status.ts";
-import type { Running } from "./handler-parts.ts";
+import type { MemberConfiguration } from "../configuration/member-configuration.ts";
+import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
+import { startedAt } from "../process/usage.ts";
+import { handle, type Handler } from "./handler.ts";
+
+export interface MemberParts {
+  readonly settings: Pick<MemberConfiguration, "setToken">;
+  readonly bootstrap: (request: typeof BootstrapRequest.Type) => Promise<{ member: number; created: boolean } | Rejection>;
+  /** 0 while no member runs. */
+  readonly applied: () => number;
+  readonly end: (code: ExitCode, why: string) => Promise<void>;
+}
 
 /** The answer is on its way by then. */
 const endAfterMs = 50;
 
-export const memberGroup = (d: Aetherd, running: Running) =>
-  HttpApiBuilder.group(AetherApi, "member", (group) =>
-    group
-      .handle("backupToken", ({ payload }) => running(() => keepToken(d, payload.token)))
-      .handle("restart", () => running(async () => restartAfterAnswer(d, "an operator asked for a restart"))),
-  );
+export const memberHandlers: readonly Handler<MemberParts>[] = [
+  handle(memberRoutes.routes.backupToken, (d, { payload }) => keepToken(d, payload.token)),
+  handle(memberRoutes.routes.restart, (d) => restartAfterAnswer(d, "an operator asked for a restart")),
+  handle(clusterRoutes.routes.bootstrap, async (d, { payload }) => {
+    const done = await d.bootstrap(payload);
+    return "rejected" in done ? done : { ...done, index: d.applied() };
+  }),
+];
 
-export function restartAfterAnswer(d: Aetherd, why: string): { readonly started: number } {
+export function restartAfterAnswer(d: Pick<MemberParts, "end">, why: string): { readonly started: number } {
   setTimeout(() => void d.end(exitCodes.restart, why), endAfterMs);
   return { started: startedAt };
 }
 
-async function keepToken(d: Aetherd, token: string | null): Promise<{ readonly changed: boolean } | Rejection> {
+async function keepToken(d: MemberParts, token: string | null): Promise<{ readonly changed: boolean } | Rejection> {
   try {
     return { changed: await d.settings.setToken(token) };
   } catch (error) {

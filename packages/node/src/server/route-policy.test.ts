@@ -1,31 +1,36 @@
+import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { allRoutes } from "@aether/core/api/routes";
 import { roles } from "@aether/core/kernel/event";
-import { routePolicies, judge } from "./route-policy.ts";
+import { fillPath } from "@aether/core/kernel/route";
+import { judge } from "./route-policy.ts";
 
-const example = (path: string): string => path.replace(/\{[^}]+\}/g, "n1");
+const released = readFileSync(new URL("../../../../fixtures/api/roles-0.2.0.txt", import.meta.url), "utf8")
+  .trim()
+  .split("\n");
 
 describe("role × route", () => {
-  it("lets every role through exactly the routePolicies that name it", () => {
-    for (const door of routePolicies) {
-      for (const role of roles) {
-        const verdict = judge(role, door.method, example(door.path));
-        expect(`${role} ${door.method} ${door.path} ${verdict.v}`).toBe(
-          `${role} ${door.method} ${door.path} ${door.roles.includes(role) ? "open" : "forbidden"}`,
-        );
-      }
-    }
+  it("is as version 0.2.0 had it, for its routes", () => {
+    const today = released.map((line) => {
+      const [method = "", path = ""] = line.split(" ");
+      const example = fillPath(path, (_name, isRest) => (isRest ? "a/b" : "n1"));
+      const admitted = roles.filter((role) => judge(role, method, example).v === "open").toSorted();
+      const verdict = judge("member", method, example);
+      return `${method} ${path} ${admitted.join(",")}${"route" in verdict && verdict.route.always === true ? " always" : ""}`;
+    });
+    expect(today).toEqual(released);
   });
 
-  it("gives a viewer nothing but reads and renewal, an agent nothing but health, and peers' routePolicies to members alone", () => {
-    for (const door of routePolicies) {
-      const may = `${door.method} ${door.path}: ${door.roles.join(" ")}`;
+  it("gives a viewer nothing but reads and renewal, an agent nothing but health, and peers' routes to members alone", () => {
+    for (const route of allRoutes) {
+      const may = `${route.method} ${route.path}: ${route.roles.join(" ")}`;
       expect(may).not.toMatch(/^(PUT|POST|DELETE) (?!\/v1\/certificate\/renew:).*: .*viewer/);
       expect(may).not.toMatch(/^GET \/v1\/(?!health\/).*: .*agent/);
       expect(may).not.toMatch(/ \/v1\/peer\/.*: .*(operator|viewer|agent)/);
     }
   });
 
-  it("has no door for a path or a method that nobody named", () => {
+  it("has no route for a path or a method that nobody named", () => {
     expect(judge("operator", "GET", "/v1/secrets")).toEqual({ v: "noSuchPath" });
     expect(judge("operator", "GET", "/v1/nodes/n1/drain/x")).toEqual({ v: "noSuchPath" });
     expect(judge("operator", "DELETE", "/v1/nodes/n1")).toEqual({ v: "noSuchMethod", allowed: ["GET"] });

@@ -1,68 +1,52 @@
-/** The API's endpoints of upgrades (core/api/upgrades.ts declares them). */
-import { AetherApi } from "@aether/core/api/api";
-import type { FinalizeAnswer, TrialRequest } from "@aether/core/api/upgrades";
+/** Handlers of the routes of upgrades. */
+import { bundleRoutes, upgradeRoutes, type FinalizeAnswer } from "@aether/core/upgrade/routes";
 import { reject, type Rejection } from "@aether/core/kernel/command";
 import { unannounced } from "@aether/core/upgrade/decide";
-import { upgradeOf } from "@aether/core/upgrade/state";
 import type { Answer } from "@aether/store/types";
-import * as HttpApiBuilder from "effect/http-api/HttpApiBuilder";
-import type { Aetherd } from "../daemon/aetherd-process.ts";
-import { ownStatus } from "../daemon/own-status.ts";
 import { clusterRow } from "../member/rows.ts";
 import { settledLevel } from "../member/levels.ts";
-import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";
-import type { Running } from "./handler-parts.ts";
-import { restartAfterAnswer } from "./member-handlers.ts";
+import type { PeerStatus } from "../member/peer-status.ts";
 import { readPoint, type OperationDeps } from "../gateway/operations.ts";
+import type { MemberReleases } from "../release/member-releases.ts";
+import { receiveBundle, sendBundle } from "./bundle-routes.ts";
+import { handle, handleRaw, type Handler } from "./handler.ts";
 
-const peerStatusMs = 2_000;
+export interface UpgradeParts extends OperationDeps {
+  readonly cluster: { readonly name: string };
+  readonly releases: MemberReleases;
+  /** This member's, then those of the others that answer. */
+  readonly statuses: () => Promise<readonly [PeerStatus, ...PeerStatus[]]>;
+  readonly restart: (why: string) => { readonly started: number };
+}
 
-export const upgradesGroup = (d: Aetherd, running: Running) =>
-  HttpApiBuilder.group(AetherApi, "upgrades", (group) =>
-    group
-      .handle("show", ({ query }) =>
-        running(async (o) => {
-          const index = await readPoint(o, query.consistency ?? "linearizable");
-          return typeof index === "number" ? { index, upgrade: upgradeOf(o.store.world, d.configuration.cluster.name) } : index;
-        }),
-      )
-      .handle("stage", ({ payload: { id, sha256 } }) =>
-        running(async (o) => (await notWanted(o, id)) ?? d.releases.stage(id, sha256)),
-      )
-      .handle("trial", ({ payload }) => running((o) => beginTrial(d, o, payload)))
-      .handle("finalize", () => running((o) => finalize(d, o))),
-  );
+export const upgradeHandlers: readonly Handler<UpgradeParts>[] = [
+  handle(
+    upgradeRoutes.routes.stage,
+    async (d, { payload: { id, sha256 } }) => (await notWanted(d, id)) ?? d.releases.stage(id, sha256),
+  ),
+  handle(upgradeRoutes.routes.trial, async (d, { payload: trial }) => {
+    const refusal = (await notWanted(d, trial.id)) ?? (await d.releases.activate(trial, d.statuses));
+    return refusal ?? d.restart(`an operator asked for release ${trial.id}`);
+  }),
+  handle(upgradeRoutes.routes.finalize, finalize),
+  handleRaw(bundleRoutes.routes.upload, (d, { req, res, call }) => receiveBundle(d.releases, call.url.searchParams, req, res)),
+  handleRaw(bundleRoutes.routes.download, (d, { res, call }) => sendBundle(d.releases, call.url.pathname, res)),
+];
 
 async function notWanted(o: OperationDeps, id: string): Promise<Rejection | null> {
   const read = await readPoint(o, "linearizable");
   return typeof read === "number" ? unannounced(o.store.world, id) : read;
 }
 
-async function allStatuses(d: Aetherd, { store }: OperationDeps): Promise<readonly [PeerStatus, ...PeerStatus[]]> {
-  return [
-    ownStatus(d),
-    ...(await gatherStatuses(d.http, d.configuration.cluster.id, d.book.others(store.world, []), peerStatusMs)),
-  ];
-}
-
-async function beginTrial(
-  d: Aetherd,
-  o: OperationDeps,
-  trial: typeof TrialRequest.Type,
-): Promise<{ started: number } | Rejection> {
-  const refusal = (await notWanted(o, trial.id)) ?? (await d.releases.activate(trial, () => allStatuses(d, o)));
-  return refusal ?? restartAfterAnswer(d, `an operator asked for release ${trial.id}`);
-}
-
-async function finalize(d: Aetherd, o: OperationDeps): Promise<typeof FinalizeAnswer.Type | Rejection> {
+async function finalize(o: UpgradeParts): Promise<typeof FinalizeAnswer.Type | Rejection> {
   const index = await readPoint(o, "linearizable");
   if (typeof index !== "number") return index;
-  const statuses = await allStatuses(d, o);
+  const statuses = await o.statuses();
   const from = clusterRow(o.store.world)?.featureLevel ?? 1;
   const level = settledLevel(o.store, statuses, 0);
   if (level === null)
     return statuses.every((one) => (one.level ?? 1) <= from) ? { index, from, level: from } : notEverybody(statuses, from);
-  const command = { type: "RaiseFeatureLevel", id: d.configuration.cluster.name, level };
+  const command = { type: "RaiseFeatureLevel", id: o.cluster.name, level };
   // One try: by a later one a member may have gone back.
   const answer = await new Promise<Answer>((done) =>
     o.gateway.submit({ command, actor: { name: o.node, role: "member" }, request: null }, done),

@@ -1,4 +1,4 @@
-/** Turns an upgrade request that came through its door into a command stream. */
+/** Turns an admitted upgrade request into a command stream. */
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import { WebSocketServer, type WebSocket } from "ws";

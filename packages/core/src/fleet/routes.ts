@@ -1,14 +1,12 @@
-/** The API's route about machines, a group of {@link AetherApi}, and its bodies. Times are Unix milliseconds. */
+/** The route of cloud machines. Times are Unix milliseconds. */
 import * as Schema from "effect/Schema";
-import * as HttpApiEndpoint from "effect/http-api/HttpApiEndpoint";
-import * as HttpApiGroup from "effect/http-api/HttpApiGroup";
-import * as OpenApi from "effect/http-api/OpenApi";
-import { areas } from "../fleet/events.ts";
+import { instances } from "../instance/state.ts";
 import { instanceStates } from "../instance/transitions.ts";
-import { says } from "./endpoint.ts";
-import { Problems } from "./problem.ts";
+import { consistency, Count } from "../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../kernel/route.ts";
+import { areas } from "./events.ts";
+import { fleetOf } from "./state.ts";
 
-const Count = Schema.Number;
 const Text = Schema.String;
 /** Of a vendor's refusal; code and requestId are "" where it gave none. */
 const fault = { tag: Text, code: Text, requestId: Text, message: Text, index: Count, at: Count } as const;
@@ -54,14 +52,19 @@ export const InstancesAnswer = Schema.Struct({
   targets: Schema.NullOr(Targets),
 }).annotate({ identifier: "Instances" });
 
-const consistency = { consistency: Schema.optionalKey(Schema.Literals(["linearizable", "stale"])) };
-
-export const instances = HttpApiGroup.make("instances")
-  .add(
-    HttpApiEndpoint.get("list", "/v1/instances", {
-      query: consistency,
-      success: InstancesAnswer,
-      error: Problems,
-    }).annotateMerge(says("The machines of the nodes, in a cloud", "Nothing is asked of the vendor: it is what the log says.")),
-  )
-  .annotateMerge(OpenApi.annotations({ description: "Machines, as the leader wants and sees them." }));
+export const fleetRoutes = routeGroup("instances", "Machines, as the leader wants and sees them.", {
+  list: route({
+    method: "GET",
+    path: "/v1/instances",
+    roles: readers,
+    summary: "The machines of the nodes, in a cloud",
+    description: "Nothing is asked of the vendor: it is what the log says.",
+    query: consistency,
+    success: InstancesAnswer,
+    read: (world, request) => {
+      const rows = [...world.all(instances)].toSorted((a, b) => (a.id < b.id ? -1 : 1));
+      const shown = rows.map(({ row, version, index, at }) => ({ ...row, version, index, at }));
+      return { index: request.index, instances: shown, ...fleetOf(world) };
+    },
+  }),
+});

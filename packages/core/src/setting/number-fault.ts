@@ -1,6 +1,6 @@
 /** What is refused of a request about a setting before the store sees it. */
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import { alteredNumber, printedBack } from "@aether/core/kernel/json-numbers";
+import { reject, type Rejection } from "../kernel/command.ts";
+import { alteredNumber, printedBack } from "../kernel/json-numbers.ts";
 
 const shownChars = 40;
 

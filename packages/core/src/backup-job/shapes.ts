@@ -1,11 +1,10 @@
 /** The bodies of the API about backups. A commit is named by its 40 hex digits in answers; times are Unix milliseconds. */
 import * as Schema from "effect/Schema";
-import { drill } from "../backup-job/events.ts";
+import { drill } from "./events.ts";
 import { between, Index, text } from "../kernel/fields.ts";
+import { Count, named } from "../kernel/route-shapes.ts";
 
-const Count = Schema.Number;
 const Text = Schema.String;
-const named = <S extends Schema.Top>(identifier: string, schema: S): S["Rebuild"] => schema.annotate({ identifier });
 /** Where the log recorded it, and when. */
 const entry = { index: Count, at: Count } as const;
 

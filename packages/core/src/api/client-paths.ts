@@ -1,0 +1,91 @@
+/**
+ * The path of each route, for clients that cannot wait for the schemas to load.
+ * Made from the routes by `AETHER_WRITE_DOCS=1 npm test -- --project unit packages/core/src/api`; do not edit.
+ */
+const encode = encodeURIComponent;
+
+export const apiPaths = {
+  health: {
+    live: "/v1/health/live",
+    ready: "/v1/health/ready",
+    member: "/v1/member",
+  },
+  nodes: {
+    list: "/v1/nodes",
+    get: (name: string) => `/v1/nodes/${encode(name)}`,
+    drain: (name: string) => `/v1/nodes/${encode(name)}/drain`,
+    undrain: (name: string) => `/v1/nodes/${encode(name)}/undrain`,
+    shutdown: (name: string) => `/v1/nodes/${encode(name)}/shutdown`,
+  },
+  cluster: {
+    get: "/v1/cluster",
+    scale: "/v1/cluster/scale",
+    bootstrap: "/v1/bootstrap",
+    command: "/v1/commands",
+  },
+  settings: {
+    list: "/v1/settings",
+    keys: "/v1/setting-keys",
+    get: (key: string) => `/v1/settings/${encode(key)}`,
+    put: (key: string) => `/v1/settings/${encode(key)}`,
+    remove: (key: string) => `/v1/settings/${encode(key)}`,
+  },
+  backups: {
+    list: "/v1/backups",
+    trigger: "/v1/backups",
+    show: (commit: string) => `/v1/backups/${encode(commit)}`,
+    diff: (commit: string) => `/v1/backups/${encode(commit)}/diff`,
+    verify: "/v1/backups/verify",
+    plan: "/v1/backups/plan",
+    restore: "/v1/backups/restore",
+    push: "/v1/backups/push",
+    drill: "/v1/backups/drills",
+    restoration: (id: string) => `/v1/restorations/${encode(id)}`,
+  },
+  repository: {
+    list: "/v1/backup/repository",
+    file: (file: string) => `/v1/backup/repository/${encode(file)}`,
+  },
+  instances: {
+    list: "/v1/instances",
+  },
+  operators: {
+    list: "/v1/operators",
+    add: "/v1/operators",
+    revoke: (name: string) => `/v1/operators/${encode(name)}/revoke`,
+    renew: "/v1/certificate/renew",
+  },
+  upgrades: {
+    show: "/v1/upgrade",
+    stage: "/v1/member/releases",
+    trial: "/v1/member/trial",
+    finalize: "/v1/upgrade/finalize",
+  },
+  bundles: {
+    upload: "/v1/member/bundle",
+    download: (id: string) => `/v1/member/releases/${encode(id)}`,
+  },
+  log: {
+    history: (noun: string, id: string) => `/v1/history/${encode(noun)}/${encode(id)}`,
+    audit: "/v1/audit",
+  },
+  feeds: {
+    events: "/v1/events",
+    stream: "/v1/stream",
+  },
+  member: {
+    backupToken: "/v1/member/backup-token",
+    restart: "/v1/member/restart",
+  },
+  diagnostics: {
+    log: "/v1/member/log",
+    metrics: "/metrics",
+    openapi: "/openapi.json",
+  },
+  peers: {
+    status: "/v1/peer/notes",
+    append: "/v1/peer/append",
+    control: "/v1/peer/control",
+    snapshot: "/v1/peer/snapshot",
+  },
+} as const;

@@ -1,0 +1,87 @@
+/** The routes of the event log, which holds the events of all nouns. */
+import * as Schema from "effect/Schema";
+import { consistency, Count, named, pageOfLog, TrueOrFalse } from "../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../kernel/route.ts";
+
+export const historyLimitMax = 1_000;
+export const auditLimitMax = 1_000;
+export const eventsLimitMax = 100_000;
+
+/** One entry of the log; also one line of GET /v1/events. */
+export const EntryAnswer = named(
+  "Entry",
+  Schema.Struct({
+    index: Count,
+    term: Count,
+    kind: Schema.Literals(["events", "noop", "config"]),
+    at: Count,
+    /** "role:name". */
+    actor: Schema.String,
+    cause: Schema.String,
+    /** What happened: objects with type, v, id and the fields of the type. */
+    events: Schema.Array(Schema.Unknown),
+  }),
+);
+export const HistoryAnswer = named("History", Schema.Struct({ index: Count, first: Count, entries: Schema.Array(EntryAnswer) }));
+
+/** Raw entries (base64) and the chain digests around them: enough to prove the range. */
+export const AuditAnswer = named(
+  "AuditRange",
+  Schema.Struct({
+    index: Count,
+    from: Count,
+    to: Count,
+    before: Schema.String,
+    after: Schema.String,
+    entries: Schema.Array(Schema.Struct({ index: Count, term: Count, kind: Count, data: Schema.String })),
+  }),
+);
+
+export const logRoutes = routeGroup("log", "What happened, and the proof of it.", {
+  history: route({
+    method: "GET",
+    path: "/v1/history/{noun}/{id...}",
+    roles: readers,
+    summary: "The entries about one thing",
+    params: { noun: Schema.String, id: Schema.String },
+    query: { ...pageOfLog(historyLimitMax), ...consistency },
+    success: HistoryAnswer,
+  }),
+  audit: route({
+    method: "GET",
+    path: "/v1/audit",
+    roles: readers,
+    summary: "Raw entries and the chain digests around them",
+    description: "410 `compacted` when the range begins below what is held.",
+    query: pageOfLog(auditLimitMax),
+    success: AuditAnswer,
+  }),
+});
+
+export const feedRoutes = routeGroup("feeds", "Connections that stay open.", {
+  events: route({
+    method: "GET",
+    path: "/v1/events",
+    roles: readers,
+    summary: "The log's entries, one a line",
+    description:
+      "From an index on; `for` narrows to one thing (node/n2); `follow` keeps the answer open, with empty lines as heartbeats. " +
+      'With `progress` a heartbeat is {"index": N, "kind": "progress"}, and a member without a leader ends the feed. ' +
+      "Resume at the index after the last line. 410 `compacted` when entries from there are no longer held.",
+    raw: "application/x-ndjson",
+    query: {
+      ...pageOfLog(eventsLimitMax),
+      for: Schema.optionalKey(Schema.String),
+      progress: Schema.optionalKey(TrueOrFalse),
+      follow: Schema.optionalKey(TrueOrFalse),
+    },
+    success: named("EntryLine", EntryAnswer),
+  }),
+  stream: route({
+    method: "GET",
+    path: "/v1/stream",
+    roles: readers,
+    summary: "Commands and reads in binary frames",
+    raw: "websocket",
+  }),
+});

@@ -1,0 +1,151 @@
+/** The routes that one member answers for itself. Nothing of them is in the log. */
+import * as Schema from "effect/Schema";
+import { Count, named, pageOfLog, RestartAnswer, TrueOrFalse } from "../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../kernel/route.ts";
+import { MemberRelease } from "../upgrade/release.ts";
+
+/** Lines of its log that a daemon keeps for its readers. */
+export const logLinesMax = 2_000;
+
+const everyone = ["member", "agent", "operator", "viewer"] as const;
+const Members = Schema.Array(Count);
+
+export const Leader = named("Leader", Schema.Struct({ node: Schema.String, member: Count, address: Schema.String }));
+
+export const Health = named("Health", Schema.Struct({ ok: Schema.Literal(true) }));
+
+/** This member as it sees itself. Never waits for others, so it may be behind. */
+export const MemberAnswer = named(
+  "Member",
+  Schema.Struct({
+    node: Schema.String,
+    /** 0 while it has no data folder. */
+    member: Count,
+    cluster: Schema.Struct({ id: Schema.String, name: Schema.String }),
+    /** leader, follower, candidate, …; or what it waits for before it takes part. */
+    role: Schema.String,
+    leader: Schema.NullOr(Leader),
+    term: Count,
+    commit: Count,
+    applied: Count,
+    first: Count,
+    last: Count,
+    digest: Schema.NullOr(Schema.Struct({ index: Count, digest: Schema.String })),
+    audit: Schema.NullOr(Schema.Struct({ index: Count, chain: Schema.String })),
+    version: Schema.String,
+    /** Members of the first release do not say so. */
+    release: Schema.optional(MemberRelease),
+    /** Of the cluster; members of the first release do not say so. */
+    featureLevel: Schema.optional(Count),
+    pid: Count,
+    /** When this program began, Unix milliseconds; members of the first release do not say so. */
+    started: Schema.optional(Count),
+    /** `index`: the entry that its settings are from, 0 for its own file. `restart`: it runs with an older Raft timing until it starts anew. */
+    configuration: Schema.optional(Schema.Struct({ index: Count, restart: Schema.Boolean })),
+    /** What the process has read from disk and network, and the most memory it has held: both grow while it loads its data. */
+    usage: Schema.optional(Schema.Struct({ readBytes: Count, residentBytesMax: Count })),
+    voters: Members,
+    learners: Members,
+    /** How far the time of the newest entry is ahead of the clock, in milliseconds; 0 as a rule. */
+    logAheadMs: Schema.optional(Count),
+    /** How far this computer's clock is ahead of the voters' median; 0 within a second, null while no majority agrees. */
+    clockOffMs: Schema.optional(Schema.NullOr(Count)),
+    /** When its certificate ends, Unix milliseconds, and why it could not renew it. */
+    certificate: Schema.optional(Schema.Struct({ until: Count, fault: Schema.NullOr(Schema.String) })),
+    /** Peers that it hears and cannot connect to: they get no entries from it when it leads. */
+    unreached: Schema.optional(
+      Schema.Array(Schema.Struct({ node: Schema.String, member: Count, address: Schema.String, why: Schema.String })),
+    ),
+    index: Count,
+  }),
+);
+
+const token = Schema.String.check(
+  Schema.isPattern(/^[^\0\r\n]{1,4096}$/, { expected: "1 to 4096 characters in one line, or null for none" }),
+);
+
+export const BackupTokenRequest = Schema.Struct({ token: Schema.NullOr(token) }).annotate({ identifier: "BackupTokenRequest" });
+export const BackupTokenAnswer = Schema.Struct({ changed: Schema.Boolean }).annotate({ identifier: "BackupTokenAnswer" });
+const LogLine = Schema.Struct({ index: Schema.Number, line: Schema.String }).annotate({ identifier: "LogLine" });
+
+export const healthRoutes = routeGroup("health", "What one member says of itself.", {
+  live: route({
+    method: "GET",
+    path: "/v1/health/live",
+    roles: everyone,
+    summary: "The process answers",
+    always: true,
+    success: Health,
+  }),
+  ready: route({
+    method: "GET",
+    path: "/v1/health/ready",
+    roles: everyone,
+    summary: "This node takes part and knows a leader",
+    description: "503 `not_ready` or `no_leader` says what it waits for.",
+    always: true,
+    success: Health,
+  }),
+  member: route({
+    method: "GET",
+    path: "/v1/member",
+    roles: readers,
+    summary: "This member as it sees itself",
+    description: "Never waits for others and is therefore never linearizable.",
+    always: true,
+    success: MemberAnswer,
+  }),
+});
+
+export const memberRoutes = routeGroup("member", "One member, for itself.", {
+  backupToken: route({
+    method: "PUT",
+    path: "/v1/member/backup-token",
+    roles: ["operator"],
+    summary: "Give this member the token of the backups' remote",
+    description: "It is kept there in a file of its own, and in no log and no backup.",
+    payload: BackupTokenRequest,
+    success: BackupTokenAnswer,
+  }),
+  restart: route({
+    method: "POST",
+    path: "/v1/member/restart",
+    roles: ["operator"],
+    summary: "Start this member anew",
+    description: "It hands over leadership, ends in order and begins again as the same process.",
+    success: RestartAnswer,
+  }),
+});
+
+export const diagnosticRoutes = routeGroup("diagnostics", "The log lines and metrics of one member.", {
+  log: route({
+    method: "GET",
+    path: "/v1/member/log",
+    roles: readers,
+    summary: "The newest lines of this daemon's log, one a line",
+    description:
+      "Of the asked member only, in every phase. `from` resumes at an index; `follow` keeps the answer open, with empty lines as heartbeats.",
+    always: true,
+    raw: "application/x-ndjson",
+    query: { ...pageOfLog(logLinesMax), follow: Schema.optionalKey(TrueOrFalse) },
+    success: LogLine,
+  }),
+  metrics: route({
+    method: "GET",
+    path: "/metrics",
+    roles: readers,
+    summary: "Metrics of this member",
+    description: "In Prometheus' text format.",
+    always: true,
+    raw: "text/plain",
+    success: Schema.String,
+  }),
+  openapi: route({
+    method: "GET",
+    path: "/openapi.json",
+    roles: readers,
+    summary: "The OpenAPI document",
+    always: true,
+    raw: "application/json",
+  }),
+});

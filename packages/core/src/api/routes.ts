@@ -1,0 +1,20 @@
+/** Every route of the API: those of the registered nouns, and the few that belong to no single noun. */
+import type { Route, RouteGroup } from "../kernel/route.ts";
+import { registry } from "../registry.ts";
+import { rosterRoutes } from "../roster/routes.ts";
+import { feedRoutes, logRoutes } from "./log-routes.ts";
+import { diagnosticRoutes, healthRoutes, memberRoutes } from "./member-routes.ts";
+import { peerRoutes } from "./peer-routes.ts";
+
+export const routeGroups: readonly RouteGroup[] = [
+  healthRoutes,
+  rosterRoutes,
+  ...registry.nouns.flatMap((noun) => noun.routes ?? []),
+  logRoutes,
+  feedRoutes,
+  memberRoutes,
+  diagnosticRoutes,
+  peerRoutes,
+];
+
+export const allRoutes: readonly Route[] = routeGroups.flatMap((group) => Object.values(group.routes));

@@ -1,0 +1,61 @@
+/** The daemon's handlers, each with the parts that it gets. Routes that declare `read`, `list` or `command` need no line here. */
+import { allRoutes } from "@aether/core/api/routes";
+import { gatherStatuses } from "../member/peer-status.ts";
+import { memberMetrics } from "../metrics/member-metrics.ts";
+import { backupHandlers } from "../server/backup-handlers.ts";
+import { declaredHandlers } from "../server/declared-handlers.ts";
+import { provide, type Handler } from "../server/handler.ts";
+import { logHandlers } from "../server/log-handlers.ts";
+import { memberHandlers, restartAfterAnswer, type MemberParts } from "../server/member-handlers.ts";
+import { operatorHandlers } from "../server/operator-handlers.ts";
+import { raftHandlers, streamHandlers } from "../server/socket-handlers.ts";
+import { readinessHandler, statusHandlers, type StatusParts } from "../server/status-handlers.ts";
+import { upgradeHandlers, type UpgradeParts } from "../server/upgrade-handlers.ts";
+import type { Aetherd } from "./aetherd-process.ts";
+import { notRunning } from "./not-running.ts";
+import { memberAnswer, ownStatus } from "./own-status.ts";
+import type { Services } from "./services.ts";
+
+const peerStatusMs = 2_000;
+
+export const daemonHandlers = (): Handler<Aetherd>[] => [
+  ...provide(statusHandlers, statusParts),
+  ...provide(memberHandlers, memberParts),
+  ...whileRunning([readinessHandler], (s) => s.operations),
+  ...whileRunning(declaredHandlers(allRoutes), (s) => s.operations),
+  ...whileRunning(logHandlers(), (s) => s.operations),
+  ...whileRunning(backupHandlers(), (s) => s.operations),
+  ...whileRunning(operatorHandlers, (s, d) => ({ ...s.operations, authority: () => d.tls.authority() })),
+  ...whileRunning(upgradeHandlers, upgradeParts),
+  ...whileRunning(streamHandlers(), (s) => s.streams),
+  ...whileRunning(raftHandlers, (s) => s.member.transport),
+];
+
+const whileRunning = <D>(
+  handlers: readonly Handler<D>[],
+  pick: (services: Services, d: Aetherd) => NoInfer<D>,
+): Handler<Aetherd>[] => provide(handlers, (d) => (d.phase.p === "running" ? pick(d.phase.services, d) : notRunning(d)));
+
+const statusParts = (d: Aetherd): StatusParts => ({
+  member: () => memberAnswer(d),
+  peerStatus: () => ownStatus(d),
+  metrics: () => memberMetrics(d),
+  logTail: d.logTail,
+});
+
+const memberParts = (d: Aetherd): MemberParts => ({
+  settings: d.settings,
+  bootstrap: (request) => d.bootstrap(request),
+  applied: () => (d.phase.p === "running" ? d.phase.services.member.store.applied : 0),
+  end: (code, why) => d.end(code, why),
+});
+
+const upgradeParts = ({ operations }: Services, d: Aetherd): UpgradeParts => ({
+  ...operations,
+  releases: d.releases,
+  restart: (why) => restartAfterAnswer(d, why),
+  statuses: async () => [
+    ownStatus(d),
+    ...(await gatherStatuses(d.http, operations.cluster.id, d.book.others(operations.store.world, []), peerStatusMs)),
+  ],
+});
