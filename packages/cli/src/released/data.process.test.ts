@@ -1,20 +1,13 @@
-/** What commit 6fca4e5 has written is opened by the commands of today, and all of it is there. */
+/** What each release has written is opened by the commands of today, and all of it is there. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { BackupsAnswer, BackupTaken, RestoreAnswer } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
-import { releasedFolder, ReleasedCluster } from "../testing/released-cluster.ts";
+import { folderOf, releaseFixtures } from "../testing/release-fixtures.ts";
+import { ReleasedCluster } from "../testing/released-cluster.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
-const recorded = new Map(
-  (JSON.parse(readFileSync(join(releasedFolder, "recorded.json"), "utf8")) as { command: string; answer: Fields }[]).map(
-    ({ command, answer }) => [command, answer],
-  ),
-);
-const commands = [...recorded.keys()];
-const [first = ""] = commands.flatMap((command) => /^backup show (\w+)$/.exec(command)?.[1] ?? []);
-const recordedOf = (command: string): Fields => recorded.get(command) ?? {};
 /** What stays when the same is asked again later: not the index it was read at. */
 const settled = (answer: Fields): Fields => Object.fromEntries(Object.entries(answer).filter(([field]) => field !== "index"));
 const lines = (text: string): Fields[] =>
@@ -23,10 +16,18 @@ const lines = (text: string): Fields[] =>
     .split("\n")
     .map((line) => JSON.parse(line) as Fields);
 
-describe("a cluster that commit 6fca4e5 has written", () => {
+describe.each(releaseFixtures)("a cluster that version $version has written", (release) => {
+  const recorded = new Map(
+    (JSON.parse(readFileSync(join(folderOf(release), "recorded.json"), "utf8")) as { command: string; answer: Fields }[]).map(
+      ({ command, answer }) => [command, answer],
+    ),
+  );
+  const commands = [...recorded.keys()];
+  const [first = ""] = commands.flatMap((command) => /^backup show (\w+)$/.exec(command)?.[1] ?? []);
+  const recordedOf = (command: string): Fields => recorded.get(command) ?? {};
   let cluster: ReleasedCluster;
   beforeAll(async () => {
-    cluster = await ReleasedCluster.open();
+    cluster = await ReleasedCluster.open(release);
     const started = await cluster.run("cluster", "start");
     expect(started.code, started.stderr).toBe(exit.done);
   }, 240_000);
@@ -43,7 +44,11 @@ describe("a cluster that commit 6fca4e5 has written", () => {
         return { name, member, address, duty, left, retired, reason };
       });
     expect(wanted(await now("node list"))).toEqual(wanted(recordedOf("node list")));
-    expect(await now("cluster status")).toMatchObject({ quorum: { holds: true, answering: 3 }, digests: { equal: true } });
+    expect(await now("cluster status")).toMatchObject({
+      featureLevel: release.featureLevel,
+      quorum: { holds: true, answering: 3 },
+      digests: { equal: true },
+    });
   });
 
   it.each(["events", "history setting/app/count", "history node/n2"])("answers `aether %s` with every entry", async (command) => {
@@ -66,13 +71,26 @@ describe("a cluster that commit 6fca4e5 has written", () => {
     for (const command of others) expect(settled(await now(command)), command).toMatchObject(settled(recordedOf(command)));
   });
 
+  it("knows who was added and who was revoked", async () => {
+    const people = [
+      { name: "auditor", role: "viewer", renews: false, revoked: null },
+      { name: "oncall", revoked: { by: "admin", reason: "laptop lost" } },
+    ];
+    const added = ((await now("operator list"))["operators"] as Fields[]).filter(({ addedBy }) => addedBy === "admin");
+    expect(added).toMatchObject(release.featureLevel >= 2 ? people : []);
+  });
+
   it("goes on: it is written to, backed up, pushed, restored and undone", async () => {
+    // Its log names the remote where it was then.
+    if (release.featureLevel >= 2) await cluster.json("cluster", "apply", "--yes", "--config", cluster.file);
     expect((await cluster.run("node", "undrain", "n2")).code).toBe(exit.done);
     expect((await cluster.run("settings", "set", "app/new", "[1]", "--if-version", "0")).code).toBe(exit.done);
     const taken = await cluster.json<BackupTaken>("backup", "trigger");
     expect(taken).toMatchObject({ new: true, changed: 2 });
     expect((await cluster.run("backup", "push")).code).toBe(exit.done);
-    expect(await cluster.json<BackupsAnswer>("backup", "list")).toMatchObject({ pushed: { commit: taken.commit } });
+    expect(await cluster.json<BackupsAnswer>("backup", "list")).toMatchObject({
+      pushed: { commit: taken.commit, remote: cluster.remote },
+    });
     const restored = await cluster.json<RestoreAnswer>("backup", "restore", first, "--yes");
     expect(restored.things).toBeGreaterThan(5);
     expect((await cluster.run("settings", "get", "app/ratio")).stdout).toBe("-0.125\n");

@@ -1,16 +1,16 @@
-/** What programs and scripts of commit 6fca4e5's users rely on: command lines that it took, and its HTTP API. */
+/** What programs and scripts of each release's users rely on: command lines that it took, and its HTTP API. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { commands, groups } from "../commands.ts";
 import { parseCommandLine } from "../shell/parse.ts";
-import { releasedFolder } from "../testing/released-cluster.ts";
+import { folderOf, releaseFixtures, type ReleaseFixture } from "../testing/release-fixtures.ts";
 import { summariseApi, type ApiSummary } from "./api-summary.ts";
 
-const released = (file: string): string => readFileSync(join(releasedFolder, file), "utf8");
+const released = (release: ReleaseFixture, file: string): string => readFileSync(join(folderOf(release), file), "utf8");
 
-it("every command line that was taken is taken", () => {
-  const refused = released("command-lines.txt")
+it.each(releaseFixtures)("every command line that $version took is taken", (release) => {
+  const refused = released(release, "command-lines.txt")
     .trim()
     .split("\n")
     .flatMap((line) => {
@@ -23,11 +23,11 @@ it("every command line that was taken is taken", () => {
   expect(refused).toEqual([]);
 });
 
-it("the API has every route, takes all that it took and needs no more, and its answers have every field", () => {
-  const document = readFileSync(join(releasedFolder, "../../api/openapi.json"), "utf8");
+it.each(releaseFixtures)("the API has every route, parameter and answered field of $version, and needs no more", (release) => {
+  const document = readFileSync(join(folderOf(release), "../../api/openapi.json"), "utf8");
   const today = summariseApi(JSON.parse(document) as Parameters<typeof summariseApi>[0]);
   const named = (name: string): string => name.replace(/!$/, "");
-  const missing = Object.entries(JSON.parse(released("api.json")) as ApiSummary).flatMap(([route, then]) => {
+  const missing = Object.entries(JSON.parse(released(release, "api.json")) as ApiSummary).flatMap(([route, then]) => {
     const now = today[route];
     if (now === undefined) return [`${route} is gone`];
     const taken = new Set(now.takes.map(named));

@@ -1,5 +1,5 @@
 /**
- * The cluster that commit 6fca4e5 left behind (fixtures/releases/6fca4e5), put in place for a process test: three members, stopped. Its
+ * The cluster that a release left behind (fixtures/releases), put in place for a process test: three members, stopped. Its
  * ports are part of its data, so one test at a time has it; the others wait.
  */
 import { execFileSync } from "node:child_process";
@@ -9,11 +9,8 @@ import { join } from "node:path";
 import { zstdDecompressSync } from "node:zlib";
 import { issueMember, issuePeople, openAuthority } from "../identity/pki.ts";
 import { Operator } from "./operator.ts";
+import { firstFixture, folderOf, type ReleaseFixture } from "./release-fixtures.ts";
 
-export const releasedFolder = join(import.meta.dirname, "../../../../fixtures/releases/6fca4e5");
-const madeIn = "/tmp/aether-6fca4e5";
-/** Below the members' own; whoever listens there has the ports above it. */
-const claimedPort = 19_430;
 const nodes = ["n1", "n2", "n3"] as const;
 
 export class ReleasedCluster extends Operator {
@@ -25,15 +22,18 @@ export class ReleasedCluster extends Operator {
   }
 
   /** Waits for its turn, at most as long as the test may take. */
-  static async open(): Promise<ReleasedCluster> {
-    const cluster = new ReleasedCluster(await claimPorts());
-    const archive = zstdDecompressSync(readFileSync(join(releasedFolder, "data.tar.zst")));
+  static async open(release: ReleaseFixture = firstFixture): Promise<ReleasedCluster> {
+    const cluster = new ReleasedCluster(await claimPorts(release));
+    const archive = zstdDecompressSync(readFileSync(join(folderOf(release), "data.tar.zst")));
     execFileSync("tar", ["-x", "-C", cluster.folder], { input: archive });
     const folder = cluster.clusterFolder;
-    const withPaths = [join(cluster.home, "config.toml"), join(folder, "bootstrap.json")];
+    const madeIn = `/tmp/aether-${release.commit}`;
+    const withPaths = [cluster.file, join(cluster.home, "config.toml"), join(folder, "bootstrap.json")];
     for (const node of readdirSync(join(folder, "nodes"))) withPaths.push(join(folder, "nodes", node, "node.json"));
     for (const file of withPaths) writeFileSync(file, readFileSync(file, "utf8").replaceAll(madeIn, cluster.folder));
     await cluster.renewCertificates();
+    // The first release wrote none.
+    if (release === firstFixture) rmSync(join(folder, "pki/ca.key"));
     return cluster;
   }
 
@@ -54,17 +54,16 @@ export class ReleasedCluster extends Operator {
     const authority = await openAuthority(join(this.clusterFolder, "pki"), clusterId, this.cluster, secret);
     for (const node of nodes) await issueMember(authority, node);
     await issuePeople(authority);
-    // That commit wrote none.
-    rmSync(join(authority.folder, "ca.key"));
   }
 }
 
-async function claimPorts(): Promise<Server> {
+/** Whoever listens on the port below the members' has theirs. */
+async function claimPorts({ basePort }: ReleaseFixture): Promise<Server> {
   for (;;) {
     const server = createServer();
     const taken = await new Promise<boolean>((resolve) => {
       server.once("error", () => resolve(true));
-      server.listen({ host: "127.0.0.1", port: claimedPort, exclusive: true }, () => resolve(false));
+      server.listen({ host: "127.0.0.1", port: basePort - 1, exclusive: true }, () => resolve(false));
     });
     if (!taken) return server;
     await new Promise((resolve) => setTimeout(resolve, 250));

@@ -1,6 +1,6 @@
-/** Releases for tests of upgrades: the first one as it was built, and later ones made of today's daemon. */
+/** Releases for tests of upgrades: earlier ones as they were built, and later ones made of today's daemon. */
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
+import { copyFileSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { zstdDecompressSync } from "node:zlib";
 import { featureLevel } from "@aether/core/cluster/feature-level";
@@ -9,19 +9,25 @@ import { version as ownVersion } from "@aether/node/process/version";
 import { buildOf } from "@aether/node/release/archive";
 import { bundleFiles, releaseOf } from "../bundle/bundle-files.ts";
 import { writeTarball } from "../bundle/tarball.ts";
+import { firstFixture, folderOf, type ReleaseFixture } from "./release-fixtures.ts";
 
 const root = resolve(import.meta.dirname, "../../../..");
 
-/** Puts the commands of commit 6fca4e5 into a new folder, as they stood in its checkout. */
-export function installFirstRelease(folder: string): { readonly command: string; readonly daemon: string } {
+/** Puts the commands of a release into a new folder, as they stood in its checkout. */
+export function installRelease(release: ReleaseFixture, folder: string): { readonly command: string; readonly daemon: string } {
   mkdirSync(folder, { recursive: true });
   for (const name of ["cli", "node"]) {
-    const input = zstdDecompressSync(readFileSync(join(root, `fixtures/releases/6fca4e5/built-${name}.tar.zst`)));
+    const input = zstdDecompressSync(readFileSync(join(folderOf(release), `built-${name}.tar.zst`)));
     execFileSync("tar", ["-x", "-C", folder], { input });
   }
   symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
-  return { command: join(folder, "packages/cli/dist/aether.js"), daemon: join(folder, "packages/node/dist/aetherd.js") };
+  const daemon = join(folder, "packages/node/dist/aetherd.js");
+  // Later commands look for the daemon beside themselves; a fixture holds it once.
+  if (release !== firstFixture) copyFileSync(daemon, join(folder, "packages/cli/dist/aetherd.js"));
+  return { command: join(folder, "packages/cli/dist/aether.js"), daemon };
 }
+
+export const installFirstRelease = (folder: string): ReturnType<typeof installRelease> => installRelease(firstFixture, folder);
 
 /** In place of 120 MiB of Node. */
 const nodeScript = Buffer.from(`#!/bin/sh\nexec '${process.execPath}' "$@"\n`);
@@ -65,7 +71,8 @@ export async function makeTestBundle(
   const daemon = join(root, "packages/node/dist/aetherd.js");
   const edits: readonly (readonly [RegExp, string])[] = [
     [new RegExp(`(name: "@aether/cli",\\s+version: )"${ownVersion}"`), `$1"${version}"`],
-    [/\bfeatureLevel = \d+/, `featureLevel = ${level}`],
+    // The bundler numbers a name that several modules use.
+    [/\b(featureLevel\d*) = \d+;/, `$1 = ${level};`],
     ...(replace === undefined ? [] : [replace]),
   ];
   let text = readFileSync(daemon, "utf8");

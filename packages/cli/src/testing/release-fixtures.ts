@@ -1,0 +1,17 @@
+/** The releases that fixtures/releases holds. */
+import { join } from "node:path";
+
+export interface ReleaseFixture {
+  readonly version: string;
+  readonly commit: string;
+  readonly featureLevel: number;
+  /** Of the first member of its recorded cluster. */
+  readonly basePort: number;
+}
+
+export const firstFixture: ReleaseFixture = { version: "0.1.0", commit: "6fca4e5", featureLevel: 1, basePort: 19_431 };
+export const previousFixture: ReleaseFixture = { version: "0.2.0", commit: "5543d70", featureLevel: 2, basePort: 19_441 };
+export const releaseFixtures = [firstFixture, previousFixture];
+
+export const folderOf = ({ commit }: ReleaseFixture): string =>
+  join(import.meta.dirname, "../../../../fixtures/releases", commit);
