@@ -71,8 +71,7 @@ export async function makeTestBundle(
   const daemon = join(root, "packages/node/dist/aetherd.js");
   const edits: readonly (readonly [RegExp, string])[] = [
     [new RegExp(`(name: "@aether/cli",\\s+version: )"${ownVersion}"`), `$1"${version}"`],
-    // The bundler numbers a name that several modules use.
-    [/\b(featureLevel\d*) = \d+;/, `$1 = ${level};`],
+    [/\b(featureLevels = \{ oldest: \d+, newest:) \d+/, `$1 ${level}`],
     ...(replace === undefined ? [] : [replace]),
   ];
   let text = readFileSync(daemon, "utf8");

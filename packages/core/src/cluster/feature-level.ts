@@ -3,10 +3,13 @@
  * which it may be written, each build the level that it reads, and the cluster's row the level that all of them have reached.
  */
 
+/** An object, because the bundler inlines plain numbers: tests of upgrades make a later release by editing this in the bundle. */
+const featureLevels = { oldest: 1, newest: 3 };
+
 /** The level that this build reads, and that a new cluster starts with. */
-export const featureLevel = 3;
+export const featureLevel = featureLevels.newest;
 /** The lowest level of a cluster that this build can run. */
-export const featureLevelOldest = 1;
+export const featureLevelOldest = featureLevels.oldest;
 
 /**
  * The level that the cluster can be raised to, or null. `reads` has the level of each member's running build, this one's included;
