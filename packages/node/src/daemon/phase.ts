@@ -16,3 +16,25 @@ export type Phase =
       readonly term: number;
     }
   | { readonly p: "running"; readonly services: Services };
+
+/** The phase, shared by the steps that move a daemon from one to the next. */
+export class Lifecycle {
+  phase: Phase = { p: "opening", why: "the data folder is being opened" };
+  isEnding = false;
+  #wake: () => void = () => undefined;
+
+  wake(): void {
+    this.#wake();
+  }
+
+  /** Ends early when something happens that the waiting loop should look at. */
+  pause(ms: number): Promise<void> {
+    return new Promise((resume) => {
+      const timer = setTimeout(resume, ms);
+      this.#wake = () => {
+        clearTimeout(timer);
+        resume();
+      };
+    });
+  }
+}

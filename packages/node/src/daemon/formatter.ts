@@ -1,0 +1,143 @@
+/** How a daemon without a usable data folder gets one: by an operator's bootstrap, or by joining a cluster. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { reject, type Rejection } from "@aether/core/kernel/command";
+import { retireFolder } from "@aether/store/log/folder";
+import type { EventStore } from "@aether/store/types";
+import { clientTls } from "../identity/tls.ts";
+import { readPeerAddresses, type PeerAddress } from "../member/peer-addresses.ts";
+import { gatherStatuses } from "../member/peer-status.ts";
+import { clusterRow } from "../member/rows.ts";
+import { exitCodes } from "../process/exit-codes.ts";
+import { followCluster } from "../release/follow.ts";
+import type { Aetherd } from "./aetherd-process.ts";
+import { judgeBootstrap, judgeWitnesses, type BootstrapRequest } from "./bootstrap.ts";
+import { reportFatal } from "./fatal-report.ts";
+import { formatAsFirst, formatAsJoiner, retiredFolders } from "./folder.ts";
+import { askToJoin } from "./join.ts";
+import type { Lifecycle } from "./phase.ts";
+
+type Parts = Pick<Aetherd, "configuration" | "tls" | "log" | "http" | "book" | "releases" | "dialAt" | "end">;
+
+const joinRetryMs = 1_000;
+const witnessMs = 1_000;
+/** How long a bootstrap waits for the folder to be looked at first. */
+const openingMs = 5_000;
+const lookMs = 20;
+
+export class Formatter {
+  readonly #d: Parts;
+  readonly #lifecycle: Lifecycle;
+  /** Why there is no folder: the word that the cluster records when this node comes back. */
+  #lossVerdict = "wiped";
+  #formatting: Promise<unknown> = Promise.resolve();
+
+  constructor(d: Parts, lifecycle: Lifecycle) {
+    this.#d = d;
+    this.#lifecycle = lifecycle;
+  }
+
+  bootstrap(request: BootstrapRequest): Promise<Rejection | { readonly member: number; readonly created: boolean }> {
+    return this.#exclusive(async () => {
+      const { cluster, node, dataDir, advertise } = this.#d.configuration;
+      for (let waited = 0; this.#lifecycle.phase.p === "opening" && waited < openingMs; waited += lookMs) await sleep(lookMs);
+      const phase = this.#lifecycle.phase;
+      const facts = { clusterId: cluster.id, clusterName: cluster.name, node: node.name, member: node.member };
+      const hadMember = phase.p === "waiting" && (this.#lossVerdict !== "wiped" || (await retiredFolders(dataDir)).length > 0);
+      const refusal = judgeBootstrap(request, { ...facts, hadMember });
+      if (refusal !== null) return refusal;
+      if (phase.p === "running" || phase.p === "vouching") {
+        const { member, store } = phase.p === "running" ? phase.services.member : phase;
+        return (await this.#beganOtherwise(request, store)) ?? { member, created: false };
+      }
+      if (phase.p !== "waiting") return reject("not_ready", `this node is ${phase.p}: ${phase.why}`, "try again in a moment");
+      const others = request.members.map((m) => m.address).filter((address) => address !== advertise);
+      const witness = judgeWitnesses(node.member, await gatherStatuses(this.#d.http, cluster.id, others, witnessMs));
+      if (witness !== null) return witness;
+      const why = await formatAsFirst(dataDir, cluster.id, node.member, request.members).catch((error: Error) => error);
+      if (why instanceof Error) return this.#cannotFormat(why);
+      if (why !== null) return reject("conflict", `the data folder cannot be formatted: ${why}`, "look at what it holds");
+      this.#d.log.info("formatted", { member: node.member, as: "first voter", of: request.members.length });
+      this.#formatted(request.members);
+      return { member: node.member, created: true };
+    });
+  }
+
+  /** Nothing was promised yet, and formatting can be repeated: the process goes on, and whoever asked is told what to mend. */
+  #cannotFormat(error: Error): Rejection {
+    const { message, next } = reportFatal(error, this.#d.configuration.dataDir);
+    this.#d.log.error("format-failed", { message, next });
+    return reject("not_ready", `the data folder cannot be written: ${message}`, next);
+  }
+
+  /** Two lists of first voters would be two beginnings of one cluster. Once it is initialised, nobody begins it any more. */
+  async #beganOtherwise(request: BootstrapRequest, store: EventStore): Promise<Rejection | null> {
+    const { dataDir, cluster } = this.#d.configuration;
+    const began = (await readPeerAddresses(dataDir, cluster.id)).map((peer) => peer.member);
+    const same = began.length === request.members.length && request.members.every((m) => began.includes(m.member));
+    if (same || began.length === 0 || clusterRow(store.world) !== undefined) return null;
+    const message = `this node was formatted for members ${began.join(", ")}`;
+    return reject("conflict", message, "send the same list to every node; to start over, delete the data folders");
+  }
+
+  /** One formatting at a time: a bootstrap and joining exclude each other. */
+  #exclusive<T>(work: () => Promise<T>): Promise<T> {
+    const next = this.#formatting.then(work, work);
+    this.#formatting = next.catch(() => undefined);
+    return next;
+  }
+
+  #formatted(members: readonly PeerAddress[]): void {
+    this.#d.book.seat(members);
+    this.#lifecycle.phase = { p: "opening", why: "the data folder was formatted just now" };
+    this.#lifecycle.wake();
+  }
+
+  async retire(verdict: string, detail: string): Promise<void> {
+    const next = "the data is moved aside and kept; this node rejoins under a new member number";
+    this.#d.log.error("verdict", { verdict, detail, next });
+    this.#lossVerdict = verdict;
+    const kept = await retireFolder(this.#d.configuration.dataDir, verdict);
+    this.#d.log.warn("retired", { verdict, kept });
+  }
+
+  async waitForFolder(): Promise<void> {
+    let said = "";
+    this.#lifecycle.phase = { p: "waiting", why: "the data folder is not formatted" };
+    while (this.#lifecycle.phase.p === "waiting" && !this.#lifecycle.isEnding) {
+      const why = await this.#exclusive(() => this.#tryToJoin());
+      if (why === null) return;
+      if (why !== said) this.#d.log.info("waiting", { why });
+      said = why;
+      if (this.#lifecycle.phase.p !== "waiting") return;
+      this.#lifecycle.phase = { p: "waiting", why };
+      await this.#lifecycle.pause(joinRetryMs);
+    }
+  }
+
+  /** Null when the folder is formatted now; otherwise what is waited for. */
+  async #tryToJoin(): Promise<string | null> {
+    if (this.#lifecycle.phase.p !== "waiting" || this.#lifecycle.isEnding) return null;
+    const { cluster, node, advertise, seeds, dataDir } = this.#d.configuration;
+    const ask = { http: this.#d.http, clusterId: cluster.id, name: node.name, advertise, seeds, verdict: this.#lossVerdict };
+    const restart = (why: string): void => void this.#d.end(exitCodes.restart, why);
+    const {
+      releases: { folder, running },
+      dialAt,
+      log,
+    } = this.#d;
+    const follower = { folder, running, tls: clientTls(this.#d.tls, { clusterId: cluster.id }), dialAt, log, restart };
+    const taken = await askToJoin({ ...ask, prepare: (statuses) => followCluster(follower, statuses) });
+    if (taken.v === "wait") return taken.why;
+    if (taken.v === "out") {
+      void this.#d.end(exitCodes.done, `this node does not belong to the cluster any more: ${taken.why}`);
+      return taken.why;
+    }
+    const self = { name: node.name, member: taken.member, address: advertise };
+    const members = [...taken.members.filter((m) => m.name !== node.name), self];
+    const why = await formatAsJoiner(dataDir, cluster.id, taken.member, members);
+    if (why !== null) return `the data folder cannot be formatted: ${why}`;
+    this.#d.log.info("formatted", { member: taken.member, as: "learner", verdict: this.#lossVerdict });
+    this.#formatted(members);
+    return null;
+  }
+}

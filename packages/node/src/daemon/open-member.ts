@@ -1,0 +1,105 @@
+/** Starts the member of a usable data folder, once the rejoin check allows it. */
+import { join } from "node:path";
+import { featureLevel } from "@aether/core/cluster/feature-level";
+import { registry } from "@aether/core/registry";
+import { openSnapshots } from "@aether/store/snapshots";
+import type { EventStore } from "@aether/store/types";
+import type { SnapshotStore } from "@aether/raft/types";
+import { startMember, type RunningMember } from "../member/member.ts";
+import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";
+import { awaitRejoinCheck } from "../member/rejoin-check.ts";
+import { clusterRow, standingOf } from "../member/rows.ts";
+import { version } from "../process/version.ts";
+import { levelFeature } from "../transport/handshake.ts";
+import { makePeerTransport, type PeerTransport } from "../transport/peer-transport.ts";
+import type { Aetherd } from "./aetherd-process.ts";
+import type { FolderFound } from "./folder.ts";
+import { makePeerLog } from "./peer-log.ts";
+import type { Lifecycle } from "./phase.ts";
+
+export type Usable = Extract<FolderFound, { v: "usable" }>;
+
+const rejoinPauseMs = 200;
+const rejoinAskMs = 700;
+
+export async function openMember(
+  d: Aetherd,
+  lifecycle: Lifecycle,
+  found: Usable,
+): Promise<RunningMember<PeerTransport> | { readonly refused: string }> {
+  const { dataDir } = d.configuration;
+  const { settings } = d;
+  const { verdict, storage, member } = found;
+  const { last, hard } = verdict.boot;
+  if (verdict.v === "tornTail") d.log.warn("verdict", { verdict: verdict.v, droppedAfter: verdict.droppedAfter });
+  else d.log.info("verdict", { verdict: verdict.v, last: last.index, term: hard.term });
+  const snapshots = await openSnapshots(join(dataDir, "snap"));
+  return startMember({
+    member,
+    dataDir,
+    registry,
+    storage,
+    snapshots,
+    raft: (store) => settings.startRaft(store.world),
+    boot: verdict.boot,
+    keepEntries: () => settings.settings.history.keep,
+    now: d.clock.now,
+    makeTransport: (store) => makeTransport(d, store, snapshots, member),
+    addressOf: (store, id) => d.dialAddressOf(store, id),
+    vouch: (store) => {
+      d.revocations.follow(store);
+      return checkRejoin(d, lifecycle, store, found);
+    },
+    onFatal: d.fatal,
+    onDenied: (s) => d.refusals.note(s.command.type, `${s.actor.role}:${s.actor.name}`, ""),
+    onRecovered: (why) => d.log.warn("state-rebuilt", { why }),
+  });
+}
+
+async function askOthers(
+  d: Aetherd,
+  store: EventStore,
+  member: number,
+  named: readonly string[],
+): Promise<readonly PeerStatus[]> {
+  const addresses = d.book.others(store.world, [...named, ...d.book.seedAddresses]);
+  const statuses = await gatherStatuses(d.http, d.configuration.cluster.id, addresses, rejoinAskMs);
+  d.heard(store, member, statuses);
+  return statuses;
+}
+
+function makeTransport(d: Aetherd, store: EventStore, snapshots: SnapshotStore, member: number): PeerTransport {
+  const { cluster, advertise: address } = d.configuration;
+  return makePeerTransport({
+    clusterId: cluster.id,
+    self: { id: member, incarnation: Date.now(), build: version, features: [levelFeature(featureLevel)], address },
+    tls: d.tls,
+    snapshots,
+    standing: (id, name) => standingOf(store.world, id, name),
+    level: () => clusterRow(store.world)?.featureLevel ?? 1,
+    onAddress: (id, at) => d.heardAddress(store, id, at),
+    onEvent: makePeerLog(d.log, () => performance.now()),
+  });
+}
+
+/** Why this disk may not take part, or null; waits as long as too few answer. */
+function checkRejoin(d: Aetherd, lifecycle: Lifecycle, store: EventStore, { member, verdict }: Usable): Promise<string | null> {
+  const { voters } = store.membership;
+  const { last, hard } = verdict.boot;
+  const known = voters.length > 0 ? voters : d.book.seated;
+  const question = { member, voters: known, applied: store.applied, last, term: hard.term };
+  const facts = { p: "vouching", member, store, last: last.index, term: hard.term } as const;
+  let said = "";
+  lifecycle.phase = { ...facts, why: "other members are asked about this disk" };
+  return awaitRejoinCheck({
+    question,
+    ask: (named) => askOthers(d, store, member, named),
+    pause: () => lifecycle.pause(rejoinPauseMs),
+    ended: () => lifecycle.isEnding,
+    onWaiting: (why) => {
+      if (why !== said) d.log.info("vouching", { why });
+      said = why;
+      lifecycle.phase = { ...facts, why };
+    },
+  });
+}
