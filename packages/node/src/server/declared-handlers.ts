@@ -1,6 +1,5 @@
 /** Serves every route that declares `read`, `list` or `command`. */
-import type { Rejection } from "@aether/core/kernel/command";
-import { InvalidCommand } from "@aether/core/kernel/define";
+import { InvalidCommand, type Rejection } from "@aether/core/kernel/command";
 import type { Route, RouteContext } from "@aether/core/kernel/route";
 import { readPoint, submitCommand, type OperationDeps } from "../gateway/operations.ts";
 import { handle, handleLong, isRefusal, type DecodedRequest, type Handler } from "./handler.ts";
