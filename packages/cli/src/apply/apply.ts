@@ -1,4 +1,5 @@
 /** `aether cluster apply`: brings a changed cluster file to the cluster that runs. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import { ConfigureCluster } from "@aether/core/cluster/commands";
 import { randomUUID } from "node:crypto";
 import { readFile } from "node:fs/promises";
@@ -91,7 +92,7 @@ interface Applied {
 
 async function apply(a: Applying, call: Invocation): Promise<Applied> {
   const { shell, plan, connection } = a;
-  const cluster = await connection.api.call<ClusterAnswer>("GET", "/v1/cluster");
+  const cluster = await connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get);
   const changes = await withSecretJudged(a, differencesFrom(cluster, plan));
   const { configurationIndex = 0 } = cluster;
   const waiting = (await askMembers(a)).filter(wantsRestart).map(({ node }) => node);
@@ -115,7 +116,7 @@ async function apply(a: Applying, call: Invocation): Promise<Applied> {
   }
   if (wanted.length + waiting.length > 0) await ask(a, call, wanted, waiting);
   if (restartsMembers(wanted, waiting)) await refuseWithoutSpare({ connection, home: shell.home });
-  if ((await connection.api.call<ClusterAnswer>("GET", "/v1/cluster")).configurationIndex !== cluster.configurationIndex)
+  if ((await connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get)).configurationIndex !== cluster.configurationIndex)
     throw new Failure(
       exit.rejected,
       "somebody else has changed the configuration meanwhile",
@@ -200,7 +201,7 @@ async function configure(
 async function send({ connection, plan, withinMs }: Applying, configuration: unknown, replaces: number): Promise<number> {
   const body = ConfigureCluster.of(plan.name, { configuration, replaces });
   const options = { body, idempotencyKey: randomUUID(), timeoutMs: withinMs };
-  const { changed, index } = await connection.api.call<Written>("POST", "/v1/commands", options);
+  const { changed, index } = await connection.api.call<Written>("POST", apiPaths.cluster.command, options);
   return changed ? index : replaces;
 }
 

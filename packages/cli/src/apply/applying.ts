@@ -1,4 +1,5 @@
 /** What one run of `aether cluster apply` works with, and the members that it asks. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { ClusterPlan, KnownSecrets } from "../provision/cluster-plan.ts";
 import { viewCluster } from "../members/members.ts";
 import type { Api, MemberAnswer } from "../context/api.ts";
@@ -35,7 +36,7 @@ export async function withMembers<A>(
 /** What they say of themselves; one that falls silent meanwhile is left out. */
 export async function askMembers(a: Pick<Applying, "connection" | "shell">): Promise<readonly MemberAnswer[]> {
   const answers = await withMembers(a, (api) =>
-    api.call<MemberAnswer>("GET", "/v1/member", { timeoutMs: askMs }).catch((error: unknown) => {
+    api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: askMs }).catch((error: unknown) => {
       if (error instanceof Failure) return null;
       throw error;
     }),

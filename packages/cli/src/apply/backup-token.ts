@@ -1,5 +1,6 @@
 /** The token of the backups' remote goes to each member by itself: it is in no log. */
 import { isRedacted, value as reveal, type Redacted } from "effect/Redacted";
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { Difference } from "@aether/core/config/changes";
 import { missingSecrets, remoteOf } from "../provision/cluster-plan.ts";
 import { clusterFolder } from "../home/home.ts";
@@ -17,7 +18,7 @@ export async function handOutToken(a: Applying, wanted: readonly Difference[]): 
   const found = known === "elsewhere" ? await fromProvider(a) : known;
   const token = found === null ? null : reveal(found);
   const given = await withMembers(a, async (api, name) => {
-    const { changed } = await api.call<{ readonly changed: boolean }>("PUT", "/v1/member/backup-token", { body: { token } });
+    const { changed } = await api.call<{ readonly changed: boolean }>("PUT", apiPaths.member.backupToken, { body: { token } });
     return changed ? [name] : [];
   });
   return given.flat();

@@ -2,6 +2,7 @@
  * What a file says otherwise than a cluster that was made from here: by the cluster's own row, or by this computer's record when no member
  * answers.
  */
+import { apiPaths } from "@aether/core/api/client-paths";
 import { compareConfigurations, type Difference } from "@aether/core/config/changes";
 import type { ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Journal } from "../home/journal.ts";
@@ -27,7 +28,7 @@ async function askCluster({ name }: Journal, shell: Shell): Promise<ClusterAnswe
   try {
     const connection = await connectContext(context);
     try {
-      return await connection.api.call<ClusterAnswer>("GET", "/v1/cluster?consistency=stale", { timeoutMs: askMs });
+      return await connection.api.call<ClusterAnswer>("GET", `${apiPaths.cluster.get}?consistency=stale`, { timeoutMs: askMs });
     } finally {
       connection.close();
     }

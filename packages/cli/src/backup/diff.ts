@@ -1,3 +1,4 @@
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { BackupPlan } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";
@@ -18,7 +19,7 @@ export const run: Run = async (call, shell) => {
   parameters.set("limit", String(call.output === "json" ? thingsMax : thingsShown));
   const connection = await connect(call, shell);
   try {
-    const answer = await connection.api.call<BackupPlan>("GET", `/v1/backups/${from}/diff?${parameters.toString()}`, {
+    const answer = await connection.api.call<BackupPlan>("GET", `${apiPaths.backups.diff(from)}?${parameters.toString()}`, {
       timeoutMs: waitMs,
     });
     shell.out(call.output === "json" ? `${JSON.stringify(answer)}\n` : renderPlan(answer, shell.paint));

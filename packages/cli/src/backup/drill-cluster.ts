@@ -6,6 +6,7 @@ import { existsSync } from "node:fs";
 import { mkdtemp, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { canonicalJson } from "@aether/core/kernel/canonical-json";
 import { registry } from "@aether/core/registry";
 import { mirror, MirrorFault } from "@aether/node/backup/mirror";
@@ -130,7 +131,7 @@ export class DrillCluster {
     const connection = await connectContext(chooseContext(await readContexts(this.shell.home), name, undefined));
     try {
       const options = { body: { cause: "drill" }, timeoutMs: this.waitMs };
-      return (await connection.api.call<BackupTaken>("POST", "/v1/backups", options)).commit;
+      return (await connection.api.call<BackupTaken>("POST", apiPaths.backups.trigger, options)).commit;
     } finally {
       connection.close();
     }
@@ -176,7 +177,7 @@ export async function sweepDrills(): Promise<void> {
 /** Lets the member that answers fetch the commit that another one has written. What else is wrong with it is what a drill finds. */
 async function expectThere(api: Api, commit: string, timeoutMs: number): Promise<void> {
   try {
-    await api.call<BackupAnswer>("GET", `/v1/backups/${commit}`, { timeoutMs });
+    await api.call<BackupAnswer>("GET", apiPaths.backups.show(commit), { timeoutMs });
   } catch (error) {
     if (!(error instanceof Failure) || error.code === exit.notReady) throw error;
   }
@@ -185,11 +186,11 @@ async function expectThere(api: Api, commit: string, timeoutMs: number): Promise
 /** Packs come and go while it is copied: then from the beginning. */
 async function copyRepository(api: Api, dir: string): Promise<void> {
   for (let tries = 1; ; tries++) {
-    const listing = await api.call<RepositoryListing>("GET", "/v1/backup/repository");
+    const listing = await api.call<RepositoryListing>("GET", apiPaths.repository.list);
     if (listing.head === null) throw new Failure(exit.notFound, "there is no backup yet", "aether backup trigger makes one");
     const source = {
       listing: () => Promise.resolve(listing),
-      read: (file: string) => bytesOf(api, `/v1/backup/repository/${file}`),
+      read: (file: string) => bytesOf(api, apiPaths.repository.file(file)),
     };
     try {
       await mirror(new RepositoryHome(dir), source, listing);

@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { connect } from "../context/connection.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { counted } from "../shell/counted.ts";
@@ -88,8 +89,8 @@ async function record(call: Invocation, shell: Shell, source: DrillSource, drill
   try {
     const connection = await connect(call, shell);
     try {
-      if ("place" in source) await connection.api.call("GET", `/v1/backups/${commit}`);
-      await connection.api.call("POST", "/v1/backups/drills", { body, idempotencyKey: randomUUID() });
+      if ("place" in source) await connection.api.call("GET", apiPaths.backups.show(commit));
+      await connection.api.call("POST", apiPaths.backups.drill, { body, idempotencyKey: randomUUID() });
       return true;
     } finally {
       connection.close();

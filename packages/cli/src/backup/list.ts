@@ -1,3 +1,4 @@
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { BackupsAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";
@@ -14,7 +15,7 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   try {
     const limit = call.integer("limit") ?? rowsByDefault;
-    const answer = await connection.api.call<BackupsAnswer>("GET", `/v1/backups?limit=${limit}`);
+    const answer = await connection.api.call<BackupsAnswer>("GET", `${apiPaths.backups.list}?limit=${limit}`);
     if (call.output === "json") shell.out(`${JSON.stringify(answer)}\n`);
     else if (answer.backups.length === 0) shell.err("no backup yet: aether backup trigger makes one\n");
     else shell.out(renderTable(columnsAt(Date.now()), answer.backups, call.output === "wide", shell.columns));

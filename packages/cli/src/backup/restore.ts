@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { RestorePlan, RestoreAnswer } from "../context/api.ts";
 import { connect, type Connection } from "../context/connection.ts";
 import { confirm } from "../shell/confirm.ts";
@@ -68,7 +69,7 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
 function planOf(call: Invocation, connection: Connection, source: Source): Promise<RestorePlan> {
   const limit = call.output === "json" ? thingsMax : thingsShown;
   const body = { ...source, only: call.texts("only"), limit };
-  return connection.api.call<RestorePlan>("POST", "/v1/backups/plan", { body, timeoutMs: call.duration("timeout") ?? waitMs });
+  return connection.api.call<RestorePlan>("POST", apiPaths.backups.plan, { body, timeoutMs: call.duration("timeout") ?? waitMs });
 }
 
 /** Sends the plan's digest along: only what was shown is done. */
@@ -79,7 +80,7 @@ async function apply(call: Invocation, shell: Shell, connection: Connection, sou
     const body = { ...source, only: call.texts("only"), plan: plan.digest };
     const timeoutMs = call.duration("timeout") ?? waitMs;
     const idempotencyKey = randomUUID();
-    return await connection.api.call<RestoreAnswer>("POST", "/v1/backups/restore", { body, idempotencyKey, timeoutMs });
+    return await connection.api.call<RestoreAnswer>("POST", apiPaths.backups.restore, { body, idempotencyKey, timeoutMs });
   } finally {
     watching.stop();
     progress.end();

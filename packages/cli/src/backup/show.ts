@@ -1,3 +1,4 @@
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { BackupAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";
@@ -18,7 +19,7 @@ export const run: Run = async (call, shell) => {
   const name = commitName(call.args["commit"]);
   const connection = await connect(call, shell);
   try {
-    const answer = await connection.api.call<BackupAnswer>("GET", `/v1/backups/${name}`, { timeoutMs: waitMs });
+    const answer = await connection.api.call<BackupAnswer>("GET", apiPaths.backups.show(name), { timeoutMs: waitMs });
     shell.out(call.output === "json" ? `${JSON.stringify(answer)}\n` : renderCommit(answer, Date.now(), shell.paint));
     return exit.done;
   } finally {

@@ -1,3 +1,4 @@
+import { apiPaths } from "@aether/core/api/client-paths";
 import { RequestBackup } from "@aether/core/backup-job/commands";
 import type { BackupTaken, Written } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
@@ -18,13 +19,13 @@ export const run: Run = async (call, shell) => {
   try {
     if (call.switched("detach")) {
       const body = RequestBackup.of(connection.context.cluster.name, { cause: "asked for" });
-      const { index } = await connection.api.call<Written>("POST", "/v1/commands", { body });
+      const { index } = await connection.api.call<Written>("POST", apiPaths.cluster.command, { body });
       printResult(call, shell, { index }, `asked for at index ${index}; aether backup list shows when it is there`);
       return exit.done;
     }
     progress.say("asked for a backup");
     const timeoutMs = call.duration("timeout") ?? waitMs;
-    const done = await connection.api.call<BackupTaken>("POST", "/v1/backups", { body: {}, timeoutMs });
+    const done = await connection.api.call<BackupTaken>("POST", apiPaths.backups.trigger, { body: {}, timeoutMs });
     progress.end();
     printResult(call, shell, done, triggeredText(done));
     return exit.done;

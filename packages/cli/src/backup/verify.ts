@@ -1,3 +1,4 @@
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { VerifyAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import { counted } from "../shell/counted.ts";
@@ -14,7 +15,7 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   try {
     const timeoutMs = call.duration("timeout") ?? waitMs;
-    const answer = await connection.api.call<VerifyAnswer>("POST", "/v1/backups/verify", { body: { commit }, timeoutMs });
+    const answer = await connection.api.call<VerifyAnswer>("POST", apiPaths.backups.verify, { body: { commit }, timeoutMs });
     shell.out(call.output === "json" ? `${JSON.stringify(answer)}\n` : renderVerdict(answer));
     return answer.sound ? exit.done : exit.failed;
   } finally {

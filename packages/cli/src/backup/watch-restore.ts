@@ -1,4 +1,5 @@
 /** Progress of a restore that the cluster was asked for in another request: its row says how far it is, the feed which row. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { Api, RestorationAnswer } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";
@@ -16,7 +17,7 @@ export async function watchRestore(context: Context, after: number, say: (text: 
   const watch = async (): Promise<void> => {
     const id = await begunAfter(connection.api, after);
     while (id !== null && !state.stopped) {
-      const row = await connection.api.call<RestorationAnswer>("GET", `/v1/restorations/${id}`, { timeoutMs: 2_000 });
+      const row = await connection.api.call<RestorationAnswer>("GET", apiPaths.backups.restoration(id), { timeoutMs: 2_000 });
       if (row["state"] !== "staging") return;
       if (!state.stopped) say(`staged ${lengthOf(row["staged"])} of ${String(row["parts"])} parts`);
       await new Promise((resolve) => setTimeout(resolve, everyMs).unref());
@@ -36,7 +37,7 @@ export async function watchRestore(context: Context, after: number, say: (text: 
 /** The id of the restore; null when the feed ended without one. */
 async function begunAfter(api: Api, after: number): Promise<string | null> {
   let id: string | null = null;
-  const path = (from: number): string => `/v1/events?from=${from}&follow=true`;
+  const path = (from: number): string => `${apiPaths.feeds.events}?from=${from}&follow=true`;
   await api.lines({
     path,
     from: after + 1,

@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { Manifest } from "@aether/core/backup/manifest";
 import type { WantedThing } from "@aether/core/backup/thing-files";
 import { reject } from "@aether/core/kernel/command";
@@ -72,7 +73,7 @@ export async function restoreBackup(b: Bootstrap, peers: Peers, backup: SourceBa
 async function appliedBefore(api: Api, { restoration }: FromBackup): Promise<FromBackup["restored"]> {
   if (restoration === null) return null;
   try {
-    const row = await api.call<RestorationAnswer>("GET", `/v1/restorations/${restoration}`);
+    const row = await api.call<RestorationAnswer>("GET", apiPaths.backups.restoration(restoration));
     return row["state"] === "applied" ? { index: Number(row["appliedAt"]), things: Number(row["things"]) } : null;
   } catch (error) {
     if (error instanceof Failure && error.code === exit.notFound) return null;
@@ -92,7 +93,7 @@ async function restoreNow(b: Bootstrap, api: Api, { things, commit, manifest }: 
     b.steps.say(`staged ${staged} of ${parts} parts`),
   );
   if ("rejected" in done) throw refused(done);
-  const index = done.index ?? (await api.call<{ readonly index: number }>("GET", "/v1/cluster")).index;
+  const index = done.index ?? (await api.call<{ readonly index: number }>("GET", apiPaths.cluster.get)).index;
   return { index, things: done.things };
 }
 
@@ -106,7 +107,7 @@ function keptFailure(kept: readonly { readonly noun: string; readonly id: string
 function submitter(api: Api, timeoutMs: number): Submit {
   return async (body, idempotencyKey) => {
     try {
-      return await api.call<Written>("POST", "/v1/commands", { body, idempotencyKey, timeoutMs });
+      return await api.call<Written>("POST", apiPaths.cluster.command, { body, idempotencyKey, timeoutMs });
     } catch (error) {
       if (!(error instanceof Failure) || error.reason === null) throw error;
       return reject(error.reason, error.message, error.hint);

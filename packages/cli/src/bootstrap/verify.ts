@@ -1,4 +1,5 @@
 /** Step 12: ready means that it was seen to work, on every member. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import { MarkClusterReady } from "@aether/core/cluster/commands";
 import { dutyWord } from "@aether/core/node/transitions";
 import type { MemberAnswer, NodesAnswer } from "../context/api.ts";
@@ -47,7 +48,7 @@ export async function verifyReadiness(b: Bootstrap, identity: Identity, peers: P
   const { answers, words } = await waitFor({ ...wait, what: "all members have the same state" }, equalOrCaughtUp(peers));
   const leader = answers.find((answer) => answer.leader?.member === answer.member) ?? answers[0];
   if (leader === undefined) throw new Error("a cluster has members");
-  const { nodes } = await peers.api.call<NodesAnswer>("GET", "/v1/nodes");
+  const { nodes } = await peers.api.call<NodesAnswer>("GET", apiPaths.nodes.list);
   if (!found) await b.steps.write({ state: "ready" });
   const members = nodes
     .filter((node) => !node.left)
@@ -62,7 +63,7 @@ export async function verifyReadiness(b: Bootstrap, identity: Identity, peers: P
 
 async function allOnDuty(peers: Peers): Promise<{ ready: null } | { waiting: string }> {
   try {
-    const { nodes } = await peers.api.call<NodesAnswer>("GET", "/v1/nodes");
+    const { nodes } = await peers.api.call<NodesAnswer>("GET", apiPaths.nodes.list);
     const waiting = nodes.filter((node) => node.duty !== "on-duty").map((node) => `${node.name} is ${dutyWord(node.duty)}`);
     return waiting.length === 0 && nodes.length > 0 ? { ready: null } : { waiting: waiting.join(", ") };
   } catch (error) {
@@ -75,7 +76,7 @@ async function allReady(peers: Peers): Promise<{ ready: null } | { waiting: stri
   const verdicts = await Promise.all(
     peers.all.map(async ({ name, api }) => {
       try {
-        await api.call("GET", "/v1/health/ready", { timeoutMs: 2_000 });
+        await api.call("GET", apiPaths.health.ready, { timeoutMs: 2_000 });
         return null;
       } catch (error) {
         if (error instanceof Failure && error.code === exit.notReady) return `${name}: ${error.message}`;
@@ -96,7 +97,7 @@ function equalOrCaughtUp(peers: Peers): () => Promise<Probed<Agreement>> {
   let goal: number | null = null;
   return async () => {
     const answers = await Promise.all(
-      peers.all.map(({ api }) => api.call<MemberAnswer>("GET", "/v1/member", { timeoutMs: 2_000 })),
+      peers.all.map(({ api }) => api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: 2_000 })),
     );
     const { equal, index } = compareDigests(answers);
     if (equal === false) {

@@ -1,4 +1,5 @@
 /** Scaling in a cloud: the leader makes and removes the machines; this follows what the log says of them. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { Scaling } from "../provision/scaling.ts";
 import type { Api, InstanceAnswer, InstancesAnswer } from "../context/api.ts";
 import { findNode } from "../members/row.ts";
@@ -45,7 +46,7 @@ async function whileReachable(look: () => Promise<Seen>): Promise<Seen> {
 }
 
 async function machineOfNode(api: Api, name: string): Promise<InstanceAnswer | null> {
-  const { instances } = await api.call<InstancesAnswer>("GET", "/v1/instances");
+  const { instances } = await api.call<InstancesAnswer>("GET", apiPaths.instances.list);
   return instances.find(({ node }) => node === name) ?? null;
 }
 

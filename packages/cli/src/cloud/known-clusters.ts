@@ -1,6 +1,7 @@
 /** Which clusters this computer knows, by journals and contexts, and which machines those that answer call their own. */
 import { readdir } from "node:fs/promises";
 import { errnoOf } from "@aether/cloud/local/durable-file";
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { CloudSettings } from "@aether/core/config/cloud-settings";
 import { readJournal } from "../home/journal.ts";
 import type { InstancesAnswer } from "../context/api.ts";
@@ -52,7 +53,7 @@ async function claimsOf(context: Context): Promise<KnownCluster> {
   try {
     const connection = await connectContext(context);
     try {
-      const { instances } = await connection.api.call<InstancesAnswer>("GET", "/v1/instances", { timeoutMs: askMs });
+      const { instances } = await connection.api.call<InstancesAnswer>("GET", apiPaths.instances.list, { timeoutMs: askMs });
       // None: its bootstrap has not handed them over yet.
       if (instances.length === 0) return unknown;
       return {

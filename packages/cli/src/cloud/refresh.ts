@@ -2,6 +2,7 @@
 import { labelKeys } from "@aether/cloud/labels";
 import { reachableAt } from "@aether/cloud/machine";
 import type { Instance } from "@aether/cloud/provider";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { contextFor } from "../provision/identity.ts";
 import { writeJournal, type Journal, type JournalNode } from "../home/journal.ts";
 import { caFile } from "../identity/pki.ts";
@@ -20,8 +21,8 @@ export interface Managed {
 /** The nodes of the membership, with their machines. Writes journal and context; resolves with the journal as written. */
 export async function refreshJournal(m: Managed & { readonly connection: Connection }, journal: Journal): Promise<Journal> {
   const { api } = m.connection;
-  const { nodes } = await api.call<NodesAnswer>("GET", "/v1/nodes");
-  const { instances } = await api.call<InstancesAnswer>("GET", "/v1/instances");
+  const { nodes } = await api.call<NodesAnswer>("GET", apiPaths.nodes.list);
+  const { instances } = await api.call<InstancesAnswer>("GET", apiPaths.instances.list);
   const found = await vendorMachines(m, journal);
   const known = nodes
     .filter(({ left }) => !left)

@@ -1,5 +1,6 @@
 /** Certificates that end within a month, for `aether cluster status`. Those that renew do so long before, so each of these needs somebody. */
 import { readFile } from "node:fs/promises";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { dayMs } from "@aether/core/operator/state";
 import type { OperatorsAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
@@ -76,7 +77,9 @@ async function recordAt(connection: Connection, address: string | null): Promise
   if (address === null) return [];
   try {
     return (
-      await connection.member(address).call<OperatorsAnswer>("GET", "/v1/operators?consistency=stale", { timeoutMs: askMs })
+      await connection
+        .member(address)
+        .call<OperatorsAnswer>("GET", `${apiPaths.operators.list}?consistency=stale`, { timeoutMs: askMs })
     ).operators;
   } catch (error) {
     if (error instanceof Failure) return [];

@@ -2,6 +2,7 @@
  * `aether cluster scale`. The wish is committed first; then this command makes it so, one node at a time, from what it finds:
  * a run that was interrupted is finished by the next one, and a run with nothing to do changes nothing.
  */
+import { apiPaths } from "@aether/core/api/client-paths";
 import { ForgetNode } from "@aether/core/node/commands";
 import { randomUUID } from "node:crypto";
 import { value as reveal } from "effect/Redacted";
@@ -75,7 +76,7 @@ async function recordOf(connection: Connection, home: string): Promise<Pick<Scal
   const { name } = connection.context.cluster;
   const folder = clusterFolder(home, name);
   if ((await readJournal(folder.journal)) !== null) return requireJournal(home, name);
-  const { provider: place } = await connection.api.call<ClusterAnswer>("GET", "/v1/cluster");
+  const { provider: place } = await connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get);
   return isCloud(place as Provider) ? { journal: null, folder } : requireJournal(home, name);
 }
 
@@ -95,7 +96,7 @@ function summary(name: string, size: number, { added, removed }: Changes): strin
 
 async function scale(s: Scaling, size: number): Promise<Changes> {
   const wish = { body: { size }, idempotencyKey: randomUUID(), timeoutMs: s.withinMs };
-  const { answer } = await s.connection.api.call<Written>("POST", "/v1/cluster/scale", wish);
+  const { answer } = await s.connection.api.call<Written>("POST", apiPaths.cluster.scale, wish);
   for (const warning of (answer as Partial<ScaleAnswer> | undefined)?.warnings ?? []) s.shell.err(`note: ${warning}\n`);
   const removed: string[] = [];
   const staying = await presentNodes(s);
@@ -115,7 +116,7 @@ async function scale(s: Scaling, size: number): Promise<Changes> {
 }
 
 async function presentNodes(s: Scaling): Promise<readonly NodeAnswer[]> {
-  const { nodes } = await s.connection.api.call<NodesAnswer>("GET", "/v1/nodes", { timeoutMs: s.withinMs });
+  const { nodes } = await s.connection.api.call<NodesAnswer>("GET", apiPaths.nodes.list, { timeoutMs: s.withinMs });
   return nodes.filter((node) => !node.left).toSorted((a, b) => byNodeName(a.name, b.name));
 }
 
@@ -156,7 +157,7 @@ async function removeNode(s: Scaling, name: string): Promise<void> {
 /** In a cloud the leader may have been first. */
 async function forgetNode({ connection: { api } }: Scaling, id: string): Promise<void> {
   try {
-    await api.call("POST", "/v1/commands", { body: ForgetNode.of(id, {}), idempotencyKey: randomUUID() });
+    await api.call("POST", apiPaths.cluster.command, { body: ForgetNode.of(id, {}), idempotencyKey: randomUUID() });
   } catch (error) {
     if (!(error instanceof Failure) || error.code !== exit.notFound) throw error;
   }

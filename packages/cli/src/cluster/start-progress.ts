@@ -1,4 +1,5 @@
 /** Whether members that are waited for get anywhere: a large data folder takes minutes to load, and a stuck member never ends. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { MemberAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { Failure } from "../shell/failure.ts";
@@ -24,7 +25,7 @@ export class StartProgress {
     if (!answers || address === null) return false;
     const api = this.connection.member(address);
     try {
-      const { applied, usage } = await api.call<MemberAnswer>("GET", "/v1/member", { timeoutMs: 1_000 });
+      const { applied, usage } = await api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: 1_000 });
       const bytes = usage === undefined ? 0 : usage.readBytes + usage.residentBytesMax;
       const mark = this.marks.get(name);
       if (mark !== undefined && applied <= mark.applied && bytes < mark.bytes + stepBytes) return false;

@@ -1,3 +1,4 @@
+import { apiPaths } from "@aether/core/api/client-paths";
 import { dutyWord } from "@aether/core/node/transitions";
 import { renderBackups, type BackupsView } from "./backups-text.ts";
 import { renderFleet } from "../cloud/fleet-text.ts";
@@ -66,7 +67,7 @@ async function look(call: Invocation, shell: Shell): Promise<StatusView> {
 async function quorumConfirms({ api }: Connection, { quorum }: ClusterView): Promise<boolean> {
   if (quorum.answering === 0) return false;
   try {
-    await api.call("GET", "/v1/cluster", { timeoutMs: askMs });
+    await api.call("GET", apiPaths.cluster.get, { timeoutMs: askMs });
     return true;
   } catch (error) {
     if (error instanceof Failure) return false;
@@ -78,7 +79,7 @@ const withQuorum = (view: ClusterView): ClusterView => ({ ...view, quorum: { ...
 
 async function fleetOf({ api }: Connection): Promise<InstancesAnswer | null> {
   try {
-    return await api.call<InstancesAnswer>("GET", "/v1/instances?consistency=stale", { timeoutMs: askMs });
+    return await api.call<InstancesAnswer>("GET", `${apiPaths.instances.list}?consistency=stale`, { timeoutMs: askMs });
   } catch (error) {
     if (error instanceof Failure) return null;
     throw error;
@@ -88,7 +89,11 @@ async function fleetOf({ api }: Connection): Promise<InstancesAnswer | null> {
 async function backupsOf(connection: Connection): Promise<BackupsView | null> {
   try {
     const options = { timeoutMs: askMs };
-    const { backups: _listed, ...backup } = await connection.api.call<BackupsAnswer>("GET", "/v1/backups?limit=1", options);
+    const { backups: _listed, ...backup } = await connection.api.call<BackupsAnswer>(
+      "GET",
+      `${apiPaths.backups.list}?limit=1`,
+      options,
+    );
     return backup;
   } catch (error) {
     if (error instanceof Failure) return null;

@@ -1,4 +1,5 @@
 /** Which versions the members run, and what an upgrade waits for: a part of `aether cluster status`. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { UpgradeAnswer } from "@aether/core/upgrade/routes";
 import type { UpgradeRow } from "@aether/core/upgrade/state";
 import { settledDayMs, versionOf } from "@aether/core/upgrade/versions";
@@ -22,7 +23,8 @@ export const releaseName = (id: string, members: readonly Member[]): string =>
 export async function readUpgrade(api: Api, consistency: "stale" | "linearizable"): Promise<UpgradeRow | null> {
   try {
     const options = consistency === "stale" ? { timeoutMs: 2_000 } : {};
-    return (await api.call<typeof UpgradeAnswer.Type>("GET", `/v1/upgrade?consistency=${consistency}`, options)).upgrade;
+    return (await api.call<typeof UpgradeAnswer.Type>("GET", `${apiPaths.upgrades.show}?consistency=${consistency}`, options))
+      .upgrade;
   } catch (error) {
     if (error instanceof Failure && (consistency === "stale" || error.reason === "not_found")) return null;
     throw error;

@@ -1,4 +1,5 @@
 /** `aether __complete KIND [TYPED]`: the names that exist, one a line. Whatever goes wrong, it prints less and never fails: it runs on a TAB. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import { eventCatalog } from "@aether/core/catalog";
 import { shortCommit } from "../repository/commit-text.ts";
 import type { Api, BackupsAnswer, NodesAnswer } from "../context/api.ts";
@@ -29,11 +30,11 @@ async function namesOf(kind: string, typed: string, call: Invocation, shell: She
   try {
     const options = { timeoutMs: answerMs };
     if (kind === "node") {
-      const { nodes } = await connection.api.call<NodesAnswer>("GET", "/v1/nodes?consistency=stale", options);
+      const { nodes } = await connection.api.call<NodesAnswer>("GET", `${apiPaths.nodes.list}?consistency=stale`, options);
       return nodes.map(({ name }) => name);
     }
     if (kind === "commit") {
-      const { backups } = await connection.api.call<BackupsAnswer>("GET", "/v1/backups?limit=50", options);
+      const { backups } = await connection.api.call<BackupsAnswer>("GET", `${apiPaths.backups.list}?limit=50`, options);
       return backups.map(({ commit }) => shortCommit(commit));
     }
     return await settingKeys(connection.api, typed);
@@ -59,7 +60,7 @@ function settingKeys(api: Api, prefix: string): Promise<readonly string[]> {
     }
     return keys;
   };
-  return read<string>({ path: "/v1/setting-keys", name: "keys", idOf: (key) => key }).catch((error: unknown) => {
+  return read<string>({ path: apiPaths.settings.keys, name: "keys", idOf: (key) => key }).catch((error: unknown) => {
     // Members of the first release list keys only with their values.
     if (error instanceof Failure && error.reason === "not_found") return read(settingsRoute);
     throw error;

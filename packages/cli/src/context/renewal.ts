@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { errnoOf, writeDurably } from "@aether/cloud/local/durable-file";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { isValidAt, validityOf } from "@aether/node/identity/validity";
 import { personOf, readPerson, type Person } from "../identity/person.ts";
 import { Failure } from "../shell/failure.ts";
@@ -53,9 +54,11 @@ export async function recordCertificates(api: Api, people: readonly Person[], ti
   const { RecordCertificate } = await import("@aether/core/operator/commands");
   for (const { name, role, issue, until } of people) {
     const body = RecordCertificate.of(name, { role, issue, until });
-    await api.call("POST", "/v1/commands", { body, idempotencyKey: randomUUID(), timeoutMs }).catch((error: unknown) => {
-      if (!(error instanceof Failure && error.reason === "conflict")) throw error;
-    });
+    await api
+      .call("POST", apiPaths.cluster.command, { body, idempotencyKey: randomUUID(), timeoutMs })
+      .catch((error: unknown) => {
+        if (!(error instanceof Failure && error.reason === "conflict")) throw error;
+      });
   }
 }
 
@@ -80,7 +83,7 @@ async function askMember(context: Context, shell: Here): Promise<void> {
   if (own === null || validityOf(own.certificate, Date.now()) !== "due") return;
   await withApi(context, async (api) => {
     const options = { idempotencyKey: randomUUID(), timeoutMs: askMs };
-    const { certificate } = await api.call<CertificateAnswer>("POST", "/v1/certificate/renew", options);
+    const { certificate } = await api.call<CertificateAnswer>("POST", apiPaths.operators.renew, options);
     if (personOf(certificate)?.until !== own.until) await save(context.certificate, certificate, shell);
   });
 }

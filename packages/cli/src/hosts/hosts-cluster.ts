@@ -4,6 +4,7 @@ import { CloudFailure } from "@aether/cloud/failure";
 import { asAnswer } from "@aether/cloud/hosts/failure";
 import { nodeOf, type Installation } from "@aether/cloud/hosts/installations";
 import type { HostInstances } from "@aether/cloud/hosts/instances";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { compareConfigurations } from "@aether/core/config/changes";
 import { repeatedKey } from "@aether/core/config/hosts-rules";
 import { hostOf, type Host, type HostsSettings } from "@aether/core/config/hosts-settings";
@@ -108,7 +109,7 @@ export class HostsCluster {
 
   /** New nodes begin with the journal's routes and backup token, which an apply from another computer has not changed. */
   async refuseOutdated(api: Api): Promise<void> {
-    const { configuration, configurationIndex = 0 } = await api.call<ClusterAnswer>("GET", "/v1/cluster");
+    const { configuration, configurationIndex = 0 } = await api.call<ClusterAnswer>("GET", apiPaths.cluster.get);
     const keys = compareConfigurations(configuration, this.#journal.configuration)
       .filter(({ change }) => change !== "scale" && typeof change !== "object")
       .map(({ key }) => key);

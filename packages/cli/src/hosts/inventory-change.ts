@@ -1,5 +1,6 @@
 /** `aether cluster apply` with other `[[hosts]]`. A host is known by its peer address; all else of it may change. */
 import { changeInstallations } from "@aether/cloud/hosts/installations";
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { HostsSettings } from "@aether/core/config/hosts-settings";
 import { dialOf, readJournal, type Journal } from "../home/journal.ts";
 import type { NodesAnswer } from "../context/api.ts";
@@ -12,7 +13,7 @@ import { onHosts } from "../provider/hosts-access.ts";
 /** Every node must keep its entry: without it nobody could start, move or remove the node. */
 export async function refuseDropped({ inventory }: HostsSettings, { api, context }: Connection, home: string): Promise<void> {
   const journal = await readJournal(clusterFolder(home, context.cluster.name).journal);
-  const rows = (await api.call<NodesAnswer>("GET", "/v1/nodes")).nodes.filter(({ left }) => !left);
+  const rows = (await api.call<NodesAnswer>("GET", apiPaths.nodes.list)).nodes.filter(({ left }) => !left);
   const nodes = [...rows, ...(journal?.identity?.nodes ?? [])];
   const dropped = nodes.find(({ address }) => address !== null && !inventory.some(({ peerAddress }) => peerAddress === address));
   if (dropped === undefined) return;

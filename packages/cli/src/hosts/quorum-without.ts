@@ -1,4 +1,5 @@
 /** Whether a cluster can do without one node. A member that answers this computer may still be cut off from its peers. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import { viewCluster } from "../members/members.ts";
 import type { MemberAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
@@ -35,8 +36,8 @@ export async function requireQuorumWithout(connection: Connection, home: string,
 async function isCurrentVoter(connection: Connection, address: string): Promise<boolean> {
   const api = connection.member(address);
   try {
-    await api.call("GET", "/v1/cluster", { timeoutMs: readMs });
-    const { voters, member } = await api.call<MemberAnswer>("GET", "/v1/member", { timeoutMs: readMs });
+    await api.call("GET", apiPaths.cluster.get, { timeoutMs: readMs });
+    const { voters, member } = await api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: readMs });
     return voters.includes(member);
   } catch (error) {
     if (error instanceof Failure) return false;

@@ -2,6 +2,7 @@
 import { CloudFailure } from "@aether/cloud/failure";
 import { asAnswer } from "@aether/cloud/hosts/failure";
 import { daemonOn, dialFrom, routeOf } from "@aether/cloud/hosts/port-checks";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { routesIn, type HostsSettings } from "@aether/core/config/hosts-settings";
 import { sideBySide } from "../provider/side-by-side.ts";
 import type { Api, NodesAnswer } from "../context/api.ts";
@@ -16,7 +17,7 @@ export async function refuseBrokenRoutes(
   api: Api,
   { env }: Shell,
 ): Promise<void> {
-  const { nodes } = await api.call<NodesAnswer>("GET", "/v1/nodes");
+  const { nodes } = await api.call<NodesAnswer>("GET", apiPaths.nodes.list);
   const used = inventory.filter(({ peerAddress }) => nodes.some(({ left, address }) => !left && address === peerAddress));
   const byHost = await sideBySide(used, async (from) => {
     const before = { ...from, routes: routesIn(inForce, from.peerAddress) ?? {} };

@@ -1,4 +1,5 @@
 import { readFile } from "node:fs/promises";
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { Api, AuditAnswer, ClusterAnswer, MemberAnswer, NodesAnswer } from "../context/api.ts";
 import { connect, type Connection } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";
@@ -14,11 +15,11 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const member = call.text("member");
   const api = member === undefined ? connection.api : await memberApi(connection, member);
-  const head = await api.call<MemberAnswer>("GET", "/v1/member");
+  const head = await api.call<MemberAnswer>("GET", apiPaths.health.member);
   const to = Math.min(call.integer("to") ?? head.applied, head.applied);
   const from = call.integer("from") ?? Math.max(1, head.first);
   if (from > to) throw new Failure(exit.usage, `nothing lies from ${from} to ${to}`, `${head.node} has applied ${head.applied}`);
-  const { recoveries } = await api.call<Partial<ClusterAnswer>>("GET", "/v1/cluster?consistency=stale");
+  const { recoveries } = await api.call<Partial<ClusterAnswer>>("GET", `${apiPaths.cluster.get}?consistency=stale`);
   const proof = new ChainProof(connection.context.cluster.id, await readFile(connection.context.ca, "utf8"), recoveries);
   const progress = follow(shell);
   const wrong = await addPages(api, proof, from, to, (text) => progress.say(text));
@@ -58,7 +59,7 @@ async function addPages(
 ): Promise<Disproof | null> {
   for (let next = from; next <= to;) {
     const limit = Math.min(pageEntries, to - next + 1);
-    const page = await api.call<AuditAnswer>("GET", `/v1/audit?from=${next}&limit=${limit}`, { timeoutMs: 30_000 });
+    const page = await api.call<AuditAnswer>("GET", `${apiPaths.log.audit}?from=${next}&limit=${limit}`, { timeoutMs: 30_000 });
     if (page.entries.length === 0)
       throw new Failure(exit.failed, `there are no entries from ${next} on, though ${to} is applied`, "");
     const wrong = proof.add(page);
@@ -70,7 +71,7 @@ async function addPages(
 }
 
 async function memberApi(connection: Connection, name: string): Promise<Api> {
-  const { nodes } = await connection.api.call<NodesAnswer>("GET", "/v1/nodes?consistency=stale");
+  const { nodes } = await connection.api.call<NodesAnswer>("GET", `${apiPaths.nodes.list}?consistency=stale`);
   const node = nodes.find((candidate) => candidate.name === name);
   if (node?.address != null) return connection.member(node.address);
   throw new Failure(
@@ -87,12 +88,12 @@ interface Other {
 
 /** What every other member recorded at the range's end; those that do not answer, or have compacted it, say nothing. */
 async function compareMembers(connection: Connection, asked: string, proof: Proof): Promise<readonly Other[]> {
-  const { nodes } = await connection.api.call<NodesAnswer>("GET", "/v1/nodes?consistency=stale");
+  const { nodes } = await connection.api.call<NodesAnswer>("GET", `${apiPaths.nodes.list}?consistency=stale`);
   const others = nodes.filter((node) => !node.left && node.address !== null && node.name !== asked);
   const verdicts = await Promise.all(
     others.map(async (node): Promise<Other | null> => {
       try {
-        const path = `/v1/audit?from=${proof.to}&limit=1`;
+        const path = `${apiPaths.log.audit}?from=${proof.to}&limit=1`;
         const page = await connection.member(node.address ?? "").call<AuditAnswer>("GET", path, { timeoutMs: answerMs });
         return page.to === proof.to ? { node: node.name, agrees: page.after === proof.chain } : null;
       } catch (error) {

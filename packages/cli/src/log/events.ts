@@ -1,3 +1,4 @@
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { Api, EntryAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import type { Invocation, Run } from "../shell/command.ts";
@@ -66,7 +67,7 @@ export async function show(api: Api, query: Query, onEntry: Reading["onEntry"], 
 }
 
 async function warnOfNoun(api: Api, noun: string, shell: Shell): Promise<void> {
-  await api.call("GET", `/v1/history/${noun}/-?limit=1&consistency=stale`).catch((error: unknown) => {
+  await api.call("GET", `${apiPaths.log.history(noun, "-")}?limit=1&consistency=stale`).catch((error: unknown) => {
     if (error instanceof Failure && error.message.includes("no noun")) shell.err(`note: ${error.message}; ${error.hint}\n`);
   });
 }

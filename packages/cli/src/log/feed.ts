@@ -1,5 +1,6 @@
 /** GET /v1/events for commands: what the log holds, where a time or the newest entries begin, and reading from there. */
 import type { IncomingHttpHeaders } from "node:http";
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { Api, EntryAnswer } from "../context/api.ts";
 import { Failure } from "../shell/failure.ts";
 
@@ -22,7 +23,7 @@ const pageEntries = 10_000;
 
 function pathOf(parameters: Readonly<Record<string, string | number | boolean | undefined>>): string {
   const given = Object.entries(parameters).filter(([, value]) => value !== undefined);
-  return `/v1/events?${given.map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`).join("&")}`;
+  return `${apiPaths.feeds.events}?${given.map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`).join("&")}`;
 }
 
 /** The entry at an index, or the oldest, and the newest index of the member that answered. */

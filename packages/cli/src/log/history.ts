@@ -1,3 +1,4 @@
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { HistoryAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";
@@ -12,7 +13,7 @@ const pageEntries = 1_000;
 export const run: Run = async (call, shell) => {
   const thing = call.arg("thing");
   const { noun, id } = parseThing(thing);
-  const path = `/v1/history/${noun}/${encodeURIComponent(id)}?${consistencyOf(call)}`;
+  const path = `${apiPaths.log.history(noun, id)}?${consistencyOf(call)}`;
   const connection = await connect(call, shell);
   let from = call.integer("from") ?? 1;
   let shown = 0;

@@ -3,6 +3,7 @@
  * another opinion is seen as such, and the picture is there even when none answers.
  */
 import type { Instance } from "@aether/cloud/provider";
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { MemberRelease } from "@aether/core/upgrade/release";
 import { dialOf, readJournal } from "../home/journal.ts";
 import type { Connection } from "../context/connection.ts";
@@ -142,7 +143,7 @@ function withAnswer(known: Known, answers: ReadonlyMap<string, MemberAnswer | Fa
 async function askMember(connection: Connection, address: string): Promise<MemberAnswer | Failure> {
   const api = connection.member(address);
   try {
-    return await api.call<MemberAnswer>("GET", "/v1/member", { timeoutMs: answerMs });
+    return await api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: answerMs });
   } catch (error) {
     if (error instanceof Failure && !(error instanceof NoAccess)) return error;
     throw error;
@@ -239,7 +240,7 @@ async function readRows(
   if (freshest === undefined) return none;
   const api = connection.member(freshest.address);
   try {
-    const asked = api.call<NodesAnswer>("GET", "/v1/nodes?consistency=stale", { timeoutMs: answerMs });
+    const asked = api.call<NodesAnswer>("GET", `${apiPaths.nodes.list}?consistency=stale`, { timeoutMs: answerMs });
     const [{ nodes }, instances] = await Promise.all([asked, readInstances(api)]);
     return { nodes, instances };
   } catch (error) {
@@ -253,7 +254,8 @@ async function readRows(
 /** None where a member of before there were any answers. */
 async function readInstances(api: Api): Promise<readonly InstanceAnswer[]> {
   try {
-    return (await api.call<InstancesAnswer>("GET", "/v1/instances?consistency=stale", { timeoutMs: answerMs })).instances;
+    return (await api.call<InstancesAnswer>("GET", `${apiPaths.instances.list}?consistency=stale`, { timeoutMs: answerMs }))
+      .instances;
   } catch (error) {
     if (error instanceof Failure) return [];
     throw error;

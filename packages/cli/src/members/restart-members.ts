@@ -2,6 +2,7 @@
  * Members one after the other: each starts anew only while a quorum stands without it, and the next one only when it has caught up. Whoever
  * calls says which members want it. A run that was interrupted is gone on with by the next one: it asks again.
  */
+import { apiPaths } from "@aether/core/api/client-paths";
 import { entriesBehindMax } from "@aether/node/release/spare";
 import { viewCluster, type MemberView } from "./members.ts";
 import type { MemberAnswer } from "../context/api.ts";
@@ -55,7 +56,7 @@ export async function askMember(
   if (address === null || !answers) return null;
   const api = connection.member(address);
   try {
-    return await api.call<MemberAnswer>("GET", "/v1/member", { timeoutMs: askMs });
+    return await api.call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: askMs });
   } catch (error) {
     if (error instanceof Failure) return null;
     throw error;
@@ -83,7 +84,7 @@ async function restartOne(r: Rolling, member: MemberView): Promise<void> {
 async function beginAnew({ connection }: Rolling, { address }: MemberView): Promise<void> {
   const api = connection.member(address ?? "");
   try {
-    await api.call("POST", "/v1/member/restart", { timeoutMs: askMs });
+    await api.call("POST", apiPaths.member.restart, { timeoutMs: askMs });
   } finally {
     api.close();
   }

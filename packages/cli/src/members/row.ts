@@ -1,11 +1,11 @@
 /** One node's row: reading it, asking for a change of its duty, and following that to its end. */
 import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { Api, NodeAnswer, Written } from "../context/api.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { waitFor, type Probed } from "../shell/wait.ts";
 
-export const readNode = (api: Api, name: string): Promise<NodeAnswer> =>
-  api.call<NodeAnswer>("GET", `/v1/nodes/${encodeURIComponent(name)}`);
+export const readNode = (api: Api, name: string): Promise<NodeAnswer> => api.call<NodeAnswer>("GET", apiPaths.nodes.get(name));
 
 /** The row, or null when the node is not (or no longer) known. */
 export async function findNode(api: Api, name: string): Promise<NodeAnswer | null> {
@@ -19,7 +19,7 @@ export async function findNode(api: Api, name: string): Promise<NodeAnswer | nul
 
 /** Asks for a change of duty. The request key makes it one request however often the connection breaks. */
 export const askDuty = (api: Api, name: string, verb: "drain" | "undrain" | "shutdown", body: object): Promise<Written> =>
-  api.call<Written>("POST", `/v1/nodes/${encodeURIComponent(name)}/${verb}`, { body, idempotencyKey: randomUUID() });
+  api.call<Written>("POST", apiPaths.nodes[verb](name), { body, idempotencyKey: randomUUID() });
 
 export interface DutyWait {
   readonly api: Api;

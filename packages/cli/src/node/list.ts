@@ -1,3 +1,4 @@
+import { apiPaths } from "@aether/core/api/client-paths";
 import { dutyWord } from "@aether/core/node/transitions";
 import type { NodesAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
@@ -11,7 +12,7 @@ import { renderTable } from "../shell/table.ts";
 /** `aether node list`: the rows, as a quorum confirms them. */
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
-  const answer = await connection.api.call<NodesAnswer>("GET", `/v1/nodes?${consistencyOf(call)}`);
+  const answer = await connection.api.call<NodesAnswer>("GET", `${apiPaths.nodes.list}?${consistencyOf(call)}`);
   connection.close();
   if (call.output === "json") {
     shell.out(`${JSON.stringify(answer)}\n`);

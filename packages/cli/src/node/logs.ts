@@ -1,6 +1,7 @@
 /** `aether node logs [NODE]`: the daemons' own logs, from each daemon over the API, or from its file on this computer when it does not answer. */
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { LogLine } from "@aether/node/process/log-tail";
 import { firstReleaseId } from "@aether/core/upgrade/versions";
 import { viewCluster, type MemberView } from "../members/members.ts";
@@ -72,7 +73,7 @@ async function readLines(connection: Connection, address: string, limit: number)
   const lines: LogLine[] = [];
   const api = connection.member(address);
   await api.lines({
-    path: () => `/v1/member/log?limit=${limit}`,
+    path: () => `${apiPaths.diagnostics.log}?limit=${limit}`,
     from: 0,
     onLine: (line) => lines.push(line as unknown as LogLine) > 0,
   });
@@ -98,7 +99,7 @@ async function follow(
   };
   for (let silent = false; ;) {
     try {
-      await api.lines({ path: (at) => `/v1/member/log?follow=true&from=${at}`, from: next, onLine });
+      await api.lines({ path: (at) => `${apiPaths.diagnostics.log}?follow=true&from=${at}`, from: next, onLine });
       silent = false;
     } catch (error) {
       if (!(error instanceof Failure) || error instanceof NoAccess) throw error;

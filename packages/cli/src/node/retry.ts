@@ -1,3 +1,4 @@
+import { apiPaths } from "@aether/core/api/client-paths";
 import { RetryInstance } from "@aether/core/instance/commands";
 import { randomUUID } from "node:crypto";
 import type { Written } from "../context/api.ts";
@@ -11,7 +12,10 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const name = await nodeNamed(connection.api, call.arg("node"));
   const body = RetryInstance.of(name, {});
-  const { index, changed } = await connection.api.call<Written>("POST", "/v1/commands", { body, idempotencyKey: randomUUID() });
+  const { index, changed } = await connection.api.call<Written>("POST", apiPaths.cluster.command, {
+    body,
+    idempotencyKey: randomUUID(),
+  });
   connection.close();
   const text = changed
     ? `the leader tries again to make a machine for ${name}`

@@ -1,3 +1,4 @@
+import { apiPaths } from "@aether/core/api/client-paths";
 import { dutyWord } from "@aether/core/node/transitions";
 import type { HistoryAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
@@ -14,7 +15,7 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const name = await nodeNamed(connection.api, call.arg("node"));
   const node = await readNode(connection.api, name);
-  const history = await connection.api.call<HistoryAnswer>("GET", `/v1/history/node/${encodeURIComponent(name)}?limit=1000`);
+  const history = await connection.api.call<HistoryAnswer>("GET", `${apiPaths.log.history("node", name)}?limit=1000`);
   connection.close();
   if (call.output === "json") {
     shell.out(`${JSON.stringify({ ...node, entries: history.entries })}\n`);

@@ -1,5 +1,6 @@
 import { generateKeyPairSync, randomUUID, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { daysMax } from "@aether/core/operator/state";
 import { importHint, writeAccess } from "../context/access-file.ts";
 import type { CertificateAnswer } from "../context/api.ts";
@@ -29,7 +30,7 @@ export const run: Run = async (call, shell) => {
     const ca = await authorityOf(context.ca);
     const options = { body: { name, role, days, publicKey }, idempotencyKey: randomUUID() };
     const issued = await changeOperators(connection, shell.home, () =>
-      api.call<CertificateAnswer>("POST", "/v1/operators", options),
+      api.call<CertificateAnswer>("POST", apiPaths.operators.add, options),
     );
     return { ...issued, key, ca, endpoints: context.endpoints };
   }).finally(() => connection.close());

@@ -1,4 +1,5 @@
 /** The cluster's record of people. Bootstrap signs before there is a log, so its certificates get there with the first change. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { OperatorAnswer, OperatorsAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { bootstrapPeople, recordCertificates } from "../context/renewal.ts";
@@ -27,7 +28,7 @@ export async function changeOperators<A>(connection: Connection, home: string, c
 }
 
 const recorded = ({ api }: Connection): Promise<OperatorsAnswer> =>
-  api.call<OperatorsAnswer>("GET", "/v1/operators").catch((error: unknown) => {
+  api.call<OperatorsAnswer>("GET", apiPaths.operators.list).catch((error: unknown) => {
     if (!(error instanceof Failure && error.reason === "not_found")) throw error;
     throw new Failure(
       exit.rejected,

@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { viewCluster } from "../members/members.ts";
 import type { Written } from "../context/api.ts";
 import { connect, type Connection } from "../context/connection.ts";
@@ -17,7 +18,7 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   try {
     const options = { body: { reason: call.text("reason") }, idempotencyKey: randomUUID() };
-    const revoke = () => connection.api.call<Written>("POST", `/v1/operators/${name}/revoke`, options);
+    const revoke = () => connection.api.call<Written>("POST", apiPaths.operators.revoke(name), options);
     const { index, changed } = await changeOperators(connection, shell.home, revoke);
     const pending = await membersBehind(connection, shell.home, index);
     const what = changed ? `revoked ${name} at index ${index}` : `${name} was revoked already`;

@@ -3,6 +3,7 @@ import { open } from "node:fs/promises";
 import { clusterLabels } from "@aether/cloud/labels";
 import { fatalSignalsLogged } from "@aether/cloud/local/fatal-signal";
 import type { CloudProvider, Instance } from "@aether/cloud/provider";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { instanceSpec } from "../provider/local-cluster.ts";
 import { provider } from "../provider/provider-call.ts";
 import { connectContext, type Connection } from "../context/connection.ts";
@@ -159,7 +160,7 @@ export async function failIfEnded(cloud: CloudProvider, cluster: string, names: 
 async function hear(connection: Connection, address: string): Promise<string | null> {
   const api = connection.member(address);
   try {
-    await api.call("GET", "/v1/health/live", { timeoutMs: 1_000 });
+    await api.call("GET", apiPaths.health.live, { timeoutMs: 1_000 });
     return null;
   } catch (error) {
     if (error instanceof NoAccess) throw error;

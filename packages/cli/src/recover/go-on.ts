@@ -6,6 +6,7 @@ import { clusterLabels, labelKeys } from "@aether/cloud/labels";
 import { readIfThere, writeDurably } from "@aether/cloud/local/durable-file";
 import { releaseInstance } from "@aether/cloud/local/release";
 import type { Instance } from "@aether/cloud/provider";
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { FinishedRecovery } from "@aether/node/recovery/recover-folder";
 import { contextFor } from "../provision/identity.ts";
 import { writeJournal, type JournalNode } from "../home/journal.ts";
@@ -165,7 +166,7 @@ async function awaitLeadership(g: GoingOn, context: Context, say: (text: string)
     const api = connection.member(node.address);
     const hint = "its log tells more: aetherd.log in its folder";
     const index = await waitFor({ what: `${node.name} leads`, withinMs: g.withinMs, say, hint }, async () => {
-      const answer = await api.call<MemberAnswer>("GET", "/v1/member");
+      const answer = await api.call<MemberAnswer>("GET", apiPaths.health.member);
       if (answer.cluster.id === clusterId && answer.leader?.member === answer.member) return { ready: answer.applied };
       return { waiting: `it is ${answer.role}` };
     });
@@ -181,8 +182,8 @@ async function verifyCluster(g: GoingOn, context: Context): Promise<string> {
   const connection = await connectContext(context);
   try {
     const options = { timeoutMs: g.withinMs };
-    const row = await connection.api.call<ClusterAnswer>("GET", "/v1/cluster", options);
-    const { nodes } = await connection.api.call<NodesAnswer>("GET", "/v1/nodes", options);
+    const row = await connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get, options);
+    const { nodes } = await connection.api.call<NodesAnswer>("GET", apiPaths.nodes.list, options);
     const staying = nodes.filter(({ left }) => !left).map(({ name }) => name);
     if (row.clusterId !== clusterId || staying.length !== 1 || staying[0] !== node.name) {
       const message = `the cluster says that it is ${row.clusterId}, with ${staying.join(", ")}`;

@@ -2,6 +2,7 @@
  * Who of an old cluster may still live. A recovery from one disk is for a quorum that is lost for good, and this is what can be seen of that.
  * A member that cannot be asked is not dead: it is a doubt, and only a person can settle it.
  */
+import { apiPaths } from "@aether/core/api/client-paths";
 import { lookAtAddress } from "@aether/node/client/look-at-address";
 import type { MemberAnswer } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";
@@ -81,7 +82,7 @@ const askOver =
   (member: (address: string) => { call<A>(method: "GET", path: string, options: object): Promise<A> }): Ask =>
   async (address) => {
     try {
-      return await member(address).call<MemberAnswer>("GET", "/v1/member", { timeoutMs: askMs });
+      return await member(address).call<MemberAnswer>("GET", apiPaths.health.member, { timeoutMs: askMs });
     } catch (error) {
       if (error instanceof Failure) return error;
       throw error;

@@ -1,5 +1,6 @@
 /** Reading and writing settings over the API. */
 import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { settingKey } from "@aether/core/kernel/grammar";
 import type { Api, CallOptions, SettingAnswer, SettingWritten } from "../context/api.ts";
 import type { ListRoute } from "../context/list-items.ts";
@@ -8,10 +9,10 @@ import { exit, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 import { shorten, showValue } from "./value-text.ts";
 
-export const settingsRoute: ListRoute<SettingAnswer> = { path: "/v1/settings", name: "settings", idOf: ({ key }) => key };
+export const settingsRoute: ListRoute<SettingAnswer> = { path: apiPaths.settings.list, name: "settings", idOf: ({ key }) => key };
 
 /** Slashes are escaped too: `a/../b` is a key of its own, and as a path it would mean `b`. */
-export const settingPath = (key: string): string => `/v1/settings/${encodeURIComponent(key)}`;
+export const settingPath = (key: string): string => apiPaths.settings.get(key);
 
 /** The argument KEY. Throws a Failure when no setting can be called so. */
 export function keyOf(call: Invocation): string {

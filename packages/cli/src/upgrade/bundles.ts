@@ -4,6 +4,7 @@ import { rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { Release } from "@aether/core/upgrade/release";
 import { releaseIdPattern } from "@aether/core/upgrade/versions";
 import { version as ownVersion } from "@aether/node/process/version";
@@ -81,7 +82,7 @@ export class Bundles {
   #heldBy({ name, address }: MemberView, release: Release): Bundle {
     const fetch = async (file: string): Promise<void> => {
       this.#say(`fetching ${release.version} from ${name}`);
-      const bytes = await this.#connection.member(address ?? "").bytes(`/v1/member/releases/${encodeURIComponent(release.id)}`);
+      const bytes = await this.#connection.member(address ?? "").bytes(apiPaths.bundles.download(release.id));
       await pipeline(bytes, createWriteStream(file)).catch((error: Error) => {
         throw new Failure(exit.failed, `${release.version} was not fetched from ${name}: ${error.message}`, "run this again");
       });

@@ -1,4 +1,5 @@
 /** `aether cluster upgrade --finalize`: the feature level rises now, and not after a day. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { FinalizeAnswer } from "@aether/core/upgrade/routes";
 import type { ClusterView } from "../members/members.ts";
 import type { Connection } from "../context/connection.ts";
@@ -32,6 +33,6 @@ export async function finalize(call: Invocation, shell: Shell, { api }: Connecti
     `at feature level ${wanted} there is no way back to the version before`,
     call.switched("yes") || !shell.inIsTerminal,
   );
-  const { level } = await api.call<typeof FinalizeAnswer.Type>("POST", "/v1/upgrade/finalize", { timeoutMs: 20_000 });
+  const { level } = await api.call<typeof FinalizeAnswer.Type>("POST", apiPaths.upgrades.finalize, { timeoutMs: 20_000 });
   print(level, `${view.name} is at feature level ${level}`);
 }

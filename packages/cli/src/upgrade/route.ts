@@ -1,5 +1,6 @@
 /** How a release gets onto a member and is started there. Over its API, unless it is of the first release. */
 import { open } from "node:fs/promises";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { bundlePartBytesMax } from "@aether/core/upgrade/versions";
 import type { Trial } from "@aether/node/release/folder";
 import type { MemberView } from "../members/members.ts";
@@ -38,10 +39,10 @@ export const overApi = (api: Api, { name, release }: MemberView): Route => ({
     const archive = await bundle.archive();
     await upload(api, archive, (percent) => say(`${name}: sending the bundle, ${percent} %`));
     say(`${name}: unpacking and testing it`);
-    await api.call("POST", "/v1/member/releases", { body: { id, sha256: archive.sha256 }, timeoutMs: stagingMs });
+    await api.call("POST", apiPaths.upgrades.stage, { body: { id, sha256: archive.sha256 }, timeoutMs: stagingMs });
   },
-  activate: (trial) => api.call("POST", "/v1/member/trial", { body: trial, timeoutMs: stagingMs }),
-  failure: async () => (await api.call<MemberAnswer>("GET", "/v1/member")).release?.failed?.why ?? null,
+  activate: (trial) => api.call("POST", apiPaths.upgrades.trial, { body: trial, timeoutMs: stagingMs }),
+  failure: async () => (await api.call<MemberAnswer>("GET", apiPaths.health.member)).release?.failed?.why ?? null,
 });
 
 const partBytesMin = 32 * 1024;
@@ -58,8 +59,9 @@ async function upload(api: Api, { file, sha256, bytes }: Archive, onPercent: (pe
       const { buffer, bytesRead } = await handle.read(Buffer.alloc(partBytes), 0, partBytes, offset);
       const began = performance.now();
       const options = { body: buffer.subarray(0, bytesRead), timeoutMs: partMs };
-      offset = (await api.call<{ received: number }>("PUT", `/v1/member/bundle?sha256=${sha256}&offset=${offset}`, options))
-        .received;
+      offset = (
+        await api.call<{ received: number }>("PUT", `${apiPaths.bundles.upload}?sha256=${sha256}&offset=${offset}`, options)
+      ).received;
       const isFast = performance.now() - began < partMs / 10;
       partBytes = isFast ? Math.min(bundlePartBytesMax, 2 * partBytes) : Math.max(partBytesMin, partBytes / 2);
     }

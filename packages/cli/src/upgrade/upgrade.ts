@@ -1,4 +1,5 @@
 /** `aether cluster upgrade`: chooses the release, shows the plan, and records beginning and end in the log. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { Command } from "@aether/core/kernel/command";
 import { CompleteUpgrade, RecordMemberUpgraded, StartUpgrade, StopUpgrade } from "@aether/core/upgrade/commands";
 import { randomUUID } from "node:crypto";
@@ -166,7 +167,8 @@ async function carryOut(u: Upgrading, { to, bundles, back }: Target, hasWork: bo
   const { connection, shell, view, row, say, withinMs } = u;
   const isRecorded = (view.featureLevel ?? 1) >= UpgradeStarted.level && (hasWork || (row !== null && row.state !== "completed"));
   const record = async (command: () => Command): Promise<void> => {
-    if (isRecorded) await connection.api.call("POST", "/v1/commands", { body: command(), idempotencyKey: randomUUID() });
+    if (isRecorded)
+      await connection.api.call("POST", apiPaths.cluster.command, { body: command(), idempotencyKey: randomUUID() });
   };
   const onUpgraded = async (node: string, from: string): Promise<void> => {
     await record(() => RecordMemberUpgraded.of(view.name, { to: to.id, node, from }));

@@ -7,13 +7,14 @@ import type { ServerResponse } from "node:http";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { reject } from "@aether/core/kernel/command";
 import { orMissing } from "@aether/store/log/folder";
 import { sendProblem } from "../http/problem.ts";
 import { backupFault } from "./fault.ts";
 import { packName, packsFolder, type RepositoryHome } from "./repository-home.ts";
 
-export const repositoryPath = "/v1/backup/repository";
+export const repositoryPath = apiPaths.repository.list;
 /** Files on their way at a time. */
 const transfersMax = 16;
 

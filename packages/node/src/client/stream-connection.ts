@@ -5,6 +5,7 @@
 import { performance } from "node:perf_hooks";
 import { Packr } from "msgpackr";
 import { WebSocket } from "ws";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { websocketTls, type ClientTlsOptions } from "../identity/tls.ts";
 import { acknowledgeBytes } from "../transport/slow-link.ts";
 
@@ -52,7 +53,7 @@ export class StreamConnection {
 
   constructor(endpoint: string, tls: ClientTlsOptions, hooks: ConnectionHooks) {
     this.#hooks = hooks;
-    this.#ws = new WebSocket(`wss://${endpoint}/v1/stream`, {
+    this.#ws = new WebSocket(`wss://${endpoint}${apiPaths.feeds.stream}`, {
       ...websocketTls(tls),
       perMessageDeflate: false,
       skipUTF8Validation: true,

@@ -2,6 +2,7 @@
  * How a node without a data folder comes into a running cluster: it asks its seeds what the cluster's row for its name
  * says, and joins under a member number of which no disk has ever promised anything.
  */
+import { apiPaths } from "@aether/core/api/client-paths";
 import { JoinNode, RejoinNode } from "@aether/core/node/commands";
 import { randomUUID } from "node:crypto";
 import { failpoints } from "@aether/core/kernel/failpoint";
@@ -65,7 +66,7 @@ export async function askToJoin(o: JoinOptions): Promise<JoinAnswer> {
   const requestKey = randomUUID();
   const members = peerAddressesOf(statuses);
   for (const address of addresses) {
-    const reply = await o.http.ask("POST", address, "/v1/commands", commandMs, command, requestKey);
+    const reply = await o.http.ask("POST", address, apiPaths.cluster.command, commandMs, command, requestKey);
     if (!reply.ok || reply.status >= 500) continue;
     if (reply.status !== 200) return { v: "wait", why: `${command.type} was refused: ${JSON.stringify(reply.body)}` };
     const member = (reply.body as { answer?: { member?: unknown } }).answer?.member;

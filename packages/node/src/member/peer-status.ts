@@ -3,6 +3,7 @@
  * digests at the checkpoints. Served on GET /v1/peer/notes in every phase, also before this node takes part.
  */
 import * as Schema from "effect/Schema";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { ReleaseId } from "@aether/core/upgrade/release";
 import { WatermarkRecord } from "./watermarks.ts";
 import type { PeerHttp } from "./peer-http.ts";
@@ -64,7 +65,7 @@ export interface HeardStatus extends PeerStatus {
 /** Throws on anything that is no peer status. */
 export const decodePeerStatus = Schema.decodeUnknownSync(PeerStatus);
 
-const path = "/v1/peer/notes";
+const path = apiPaths.peers.status;
 
 /**
  * Asks all addresses at once and gives what those of this cluster said within `timeoutMs`; silence and nonsense are left

@@ -1,6 +1,7 @@
 /** A new node takes the release that the cluster was upgraded to, before it joins. */
 import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { Release } from "@aether/core/upgrade/release";
 import { compareVersions, levelFault } from "@aether/core/upgrade/versions";
 import { openHttpClient } from "../client/http-client.ts";
@@ -58,7 +59,7 @@ async function fetchRelease({ folder, running, tls, log }: Follower, id: string,
   log.info("release-fetching", { release: id });
   const client = openHttpClient({ endpoints, tls });
   try {
-    const answer = await client.bytes(`/v1/member/releases/${encodeURIComponent(id)}`);
+    const answer = await client.bytes(apiPaths.bundles.download(id));
     if (!answer.ok) throw new Error(answer.rejection.message);
     const archive = folder.scratch("fetched.tar.gz");
     await pipeline(answer.bytes, createWriteStream(archive));

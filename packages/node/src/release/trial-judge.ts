@@ -1,4 +1,5 @@
 /** Judges a member on trial from outside, by routes that every release has. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { StateDigest } from "@aether/store/types";
 import type { PeerHttp } from "../member/peer-http.ts";
 import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";
@@ -30,7 +31,7 @@ export class TrialJudge {
   }
 
   async look(): Promise<Verdict> {
-    const read = await this.#http.ask("GET", this.#address, "/v1/cluster", askMs);
+    const read = await this.#http.ask("GET", this.#address, apiPaths.cluster.get, askMs);
     const seen = read.ok && read.status === 200 ? await this.#gather() : null;
     if (seen === null) {
       this.#servingSince = null;
@@ -73,7 +74,7 @@ export class TrialJudge {
   }
 
   async #digestAt(address: string): Promise<readonly StateDigest[]> {
-    const reply = await this.#http.ask("GET", address, "/v1/member", askMs);
+    const reply = await this.#http.ask("GET", address, apiPaths.health.member, askMs);
     const digest = reply.ok ? (reply.body as { readonly digest?: StateDigest | null } | null)?.digest : null;
     return digest === undefined || digest === null ? [] : [digest];
   }

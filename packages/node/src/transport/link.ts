@@ -2,6 +2,7 @@
  * One outgoing connection to one peer for one channel: dials, greets, keeps alive, and dials again for as long as it is
  * wanted. It queues nothing itself; what is sent while it is not open is the caller's to keep or drop.
  */
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { Peer } from "@aether/raft/types";
 import type { TLSSocket } from "node:tls";
 import { WebSocket } from "ws";
@@ -184,7 +185,7 @@ export class Link {
 
   #dial(): void {
     const { tls, limits, sockets, slots } = this.#context;
-    const url = `wss://${this.#peer.address}/v1/peer/${this.#channel}`;
+    const url = `wss://${this.#peer.address}${apiPaths.peers[this.#channel]}`;
     if (!URL.canParse(url)) {
       // The address is a row's, and rows are written by others: a bad one costs this link, not the process.
       slots.release();
