@@ -1,4 +1,5 @@
 /** What the API's routes about backups do: what there is, what a commit holds and changed, whether it is sound, and what is asked for. */
+import { RequestBackup } from "@aether/core/backup-job/commands";
 import type * as shapes from "@aether/core/backup-job/shapes";
 import { changesMax, listLimitDefault, thingsLimitDefault } from "@aether/core/backup-job/shapes";
 import { backupsOf } from "@aether/core/backup-job/state";
@@ -212,7 +213,7 @@ export function verifyBackup(d: BackupDeps, name?: string): Answer<typeof shapes
 
 /** Resolves when a backup is recorded that holds all that was there when it was asked for, and is in this node's repository if it can be. */
 export async function triggerBackup(d: BackupDeps, asked: Asked, cause: string): Answer<typeof shapes.BackupTaken> {
-  const requested = await submitCommand(d, asked, { type: "RequestBackup", id: d.cluster.name, cause });
+  const requested = await submitCommand(d, asked, RequestBackup.unparsed(d.cluster.name, { cause }));
   if ("rejected" in requested) return requested;
   for (const until = performance.now() + takenMs; performance.now() < until;) {
     const { last, failed } = backupsOf(d.store.world);

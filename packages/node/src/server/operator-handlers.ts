@@ -1,10 +1,11 @@
 /** Handlers of the routes that issue certificates to people. No certificate leaves before its entry is committed. */
+import { AddOperator, RecordCertificate } from "@aether/core/operator/commands";
 import { createPublicKey, X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { operatorRoutes, type AddOperatorRequest, type CertificateAnswer } from "@aether/core/operator/routes";
 import { theCluster } from "@aether/core/cluster/state";
 import { reject, type Rejection } from "@aether/core/kernel/command";
-import { personDays } from "@aether/core/operator/state";
+import { personDays, type PersonRole } from "@aether/core/operator/state";
 import type { ClusterCa } from "../identity/cluster-ca.ts";
 import { identityOf } from "../identity/guard.ts";
 import { reissue } from "../identity/reissue.ts";
@@ -33,7 +34,7 @@ async function add(o: Deps, asked: Asked, { name, publicKey, ...terms }: typeof 
     );
   const ca = await signer(o);
   if ("rejected" in ca) return ca;
-  const written = await submitCommand(o, asked, { type: "AddOperator", id: name, ...terms });
+  const written = await submitCommand(o, asked, AddOperator.unparsed(name, terms));
   if ("rejected" in written) return written;
   const { issue } = written.answer as { readonly issue: number };
   const request = { clusterId: o.cluster.id, name, hosts: [], issue, days: personDays, ...terms };
@@ -55,7 +56,8 @@ async function renew(o: Deps, socket: TLSSocket): Issued {
   const { name, role, issue = 0 } = identityOf(socket);
   const until = new X509Certificate(certificate).validToDate.getTime();
   const asked = { caller: { name: o.node, role: "member" }, requestKey: null, ifMatch: null } as const;
-  const written = await submitCommand(o, asked, { type: "RecordCertificate", id: name, role, issue, until });
+  // The route admits operators and viewers only.
+  const written = await submitCommand(o, asked, RecordCertificate.unparsed(name, { role: role as PersonRole, issue, until }));
   if ("rejected" in written) return written;
   return { index: written.index, certificate };
 }

@@ -1,4 +1,5 @@
 /** Handlers of the routes of upgrades. */
+import { RaiseFeatureLevel } from "@aether/core/cluster/commands";
 import { bundleRoutes, upgradeRoutes, type FinalizeAnswer } from "@aether/core/upgrade/routes";
 import { reject, type Rejection } from "@aether/core/kernel/command";
 import { unannounced } from "@aether/core/upgrade/decide";
@@ -46,7 +47,7 @@ async function finalize(o: UpgradeParts): Promise<typeof FinalizeAnswer.Type | R
   const level = settledLevel(o.store, statuses, 0);
   if (level === null)
     return statuses.every((one) => (one.level ?? 1) <= from) ? { index, from, level: from } : notEverybody(statuses, from);
-  const command = { type: "RaiseFeatureLevel", id: o.cluster.name, level };
+  const command = RaiseFeatureLevel.of(o.cluster.name, { level });
   // One try: by a later one a member may have gone back.
   const answer = await new Promise<Answer>((done) =>
     o.gateway.submit({ command, actor: { name: o.node, role: "member" }, request: null }, done),
