@@ -94,7 +94,7 @@ export const backupRoutes = routeGroup("backups", "Backups in git, and restores 
     summary: "Record how a restore drill went",
     payload: shapes.DrillRequest,
     success: Written,
-    command: (_world, { clusterName, payload }) => RecordDrill.of(clusterName, payload),
+    command: (_world, { clusterName, payload }) => RecordDrill.unparsed(clusterName, payload),
   }),
   restoration: route({
     method: "GET",

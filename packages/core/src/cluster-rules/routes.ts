@@ -80,7 +80,7 @@ export const clusterRoutes = routeGroup("cluster", "The cluster as a whole.", {
     description: "`answer` names the nodes to start, and how many are too many.",
     payload: ScaleRequest,
     success: Written,
-    command: (_world, { clusterName, payload }) => ScaleCluster.of(clusterName, payload),
+    command: (_world, { clusterName, payload }) => ScaleCluster.unparsed(clusterName, payload),
   }),
   bootstrap: route({
     method: "POST",

@@ -60,7 +60,7 @@ export const operatorRoutes = routeGroup("operators", "Who may use the cluster."
     params: { name: PersonName },
     payload: Schema.Struct({ reason: Schema.optionalKey(RevocationReason) }),
     success: Written,
-    command: (_world, { params, payload }) => RevokeOperator.of(params.name, payload),
+    command: (_world, { params, payload }) => RevokeOperator.unparsed(params.name, payload),
   }),
   renew: route({
     method: "POST",

@@ -67,7 +67,7 @@ export const rosterRoutes = routeGroup("nodes", "Running daemons, by name.", {
     params,
     payload: DrainRequest,
     success: Written,
-    command: (_world, { params: { name }, payload }) => DrainNode.of(name, payload),
+    command: (_world, { params: { name }, payload }) => DrainNode.unparsed(name, payload),
   }),
   undrain: route({
     method: "POST",
@@ -76,7 +76,7 @@ export const rosterRoutes = routeGroup("nodes", "Running daemons, by name.", {
     summary: "Put a drained node back on duty",
     params,
     success: Written,
-    command: (_world, { params: { name } }) => UndrainNode.of(name, {}),
+    command: (_world, { params: { name } }) => UndrainNode.unparsed(name, {}),
   }),
   shutdown: route({
     method: "POST",
@@ -87,7 +87,7 @@ export const rosterRoutes = routeGroup("nodes", "Running daemons, by name.", {
     params,
     payload: ShutdownRequest,
     success: Written,
-    command: (_world, { params: { name }, payload }) => ShutDownNode.of(name, payload),
+    command: (_world, { params: { name }, payload }) => ShutDownNode.unparsed(name, payload),
   }),
 });
 

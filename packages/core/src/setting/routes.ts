@@ -81,7 +81,7 @@ export const settingRoutes = routeGroup("settings", "Versioned values.", {
     payload: SettingRequest,
     success: SettingWritten,
     etag: true,
-    command: (_world, request) => numberFault(request.text) ?? SetSetting.of(request.params.key, request.payload),
+    command: (_world, request) => numberFault(request.text) ?? SetSetting.unparsed(request.params.key, request.payload),
     answer: (written, { params: { key }, payload: { value } }) => ({ key, value, ...written }),
   }),
   remove: route({
@@ -91,7 +91,7 @@ export const settingRoutes = routeGroup("settings", "Versioned values.", {
     summary: "Remove a setting",
     params,
     success: Written,
-    command: (_world, { params: { key } }) => RemoveSetting.of(key, {}),
+    command: (_world, { params: { key } }) => RemoveSetting.unparsed(key, {}),
   }),
 });
 

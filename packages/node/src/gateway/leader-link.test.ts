@@ -48,7 +48,7 @@ describe("a follower's link to the leader", () => {
     const gateway = { submit: (s: Submission, done: (a: Answer) => void) => void held.push({ s, done }) } as unknown as Gateway;
     const upgrades = makeUpgrades();
     const store = {} as EventStore;
-    const door = await openHttpsServer({
+    const server = await openHttpsServer({
       host: "127.0.0.1",
       port: 0,
       tls: await material("n1"),
@@ -65,13 +65,13 @@ describe("a follower's link to the leader", () => {
           onDenied: () => undefined,
         }),
     });
-    cleanups.push(() => door.close());
+    cleanups.push(() => server.close());
     const link = makeLeaderLink({
       tls: clientTls(await material("n2"), { clusterId }),
-      addressOf: (member) => (member === 1 ? `127.0.0.1:${door.port}` : undefined),
+      addressOf: (member) => (member === 1 ? `127.0.0.1:${server.port}` : undefined),
     });
     cleanups.push(() => link.close());
-    return { held, link, door, upgrades };
+    return { held, link, server, upgrades };
   };
   beforeAll(async () => {
     ca = await deriveCa("secret", "test");
@@ -106,7 +106,7 @@ describe("a follower's link to the leader", () => {
   it("says `no_leader` when nothing can have been sent: unknown address, or nobody listens there", async () => {
     const t = await leader();
     expect(await ask(t.link, submission("a"), 7)).toMatchObject({ ok: false, rejection: { reason: "no_leader" } });
-    await t.door.close();
+    await t.server.close();
     expect(await ask(t.link, submission("a"))).toMatchObject({ ok: false, rejection: { reason: "no_leader" } });
   });
 });

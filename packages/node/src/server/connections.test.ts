@@ -14,7 +14,7 @@ const clientsMax = 12;
 
 describe("connections when files run out", () => {
   let ca: ClusterCa;
-  let door: HttpsServer;
+  let server: HttpsServer;
   const agents: Agent[] = [];
   const raw: Socket[] = [];
   const told: object[] = [];
@@ -29,7 +29,7 @@ describe("connections when files run out", () => {
     agents.push(agent);
     return (path = "/v1/settings") =>
       new Promise((resolve) => {
-        const req = request({ agent, host: "127.0.0.1", port: door.port, path }, (res) => {
+        const req = request({ agent, host: "127.0.0.1", port: server.port, path }, (res) => {
           res.resume();
           res.once("end", () => resolve(res.statusCode ?? 0));
         });
@@ -53,7 +53,7 @@ describe("connections when files run out", () => {
       socket.once("close", () => open.delete(socket));
       arrived(socket);
     };
-    door = await openHttpsServer({
+    server = await openHttpsServer({
       host: "127.0.0.1",
       port: 0,
       tls,
@@ -71,7 +71,7 @@ describe("connections when files run out", () => {
     for (const end of held) end();
     for (const agent of agents) agent.destroy();
     for (const socket of raw) socket.destroy();
-    await door.close();
+    await server.close();
   });
 
   it("a client that is idle makes room for another, and members always have some", async () => {
@@ -90,7 +90,7 @@ describe("connections when files run out", () => {
   });
 
   it("connections that never say who they are keep nobody out", async () => {
-    for (let i = 0; i < 150; i++) raw.push(connect(door.port, "127.0.0.1").on("error", () => undefined));
+    for (let i = 0; i < 150; i++) raw.push(connect(server.port, "127.0.0.1").on("error", () => undefined));
     await expect
       .poll(() => raw.filter(({ closed, destroyed }) => !closed && !destroyed).length)
       .toBeLessThan(files.max - files.others);

@@ -10,10 +10,10 @@ import { makeRefusalLedger } from "../gateway/refusals.ts";
 const clusterId = "00112233445566778899aabbccddeeff";
 const otherId = "ffeeddccbbaa99887766554433221100";
 
-describe("the front door", () => {
+describe("the HTTPS server", () => {
   let ca: ClusterCa;
   let foreign: ClusterCa;
-  let door: HttpsServer;
+  let server: HttpsServer;
   const ledger = makeRefusalLedger();
   const served: string[] = [];
 
@@ -24,7 +24,7 @@ describe("the front door", () => {
   const ask = async (tls: ClientTlsOptions, method: "GET" | "POST", path: string) => {
     const http = makePeerHttp(tls);
     try {
-      return await http.ask(method, `127.0.0.1:${door.port}`, path, 2_000);
+      return await http.ask(method, `127.0.0.1:${server.port}`, path, 2_000);
     } finally {
       http.close();
     }
@@ -35,7 +35,7 @@ describe("the front door", () => {
   beforeAll(async () => {
     ca = await deriveCa("the secret", "test");
     foreign = await deriveCa("another secret", "test");
-    door = await openHttpsServer({
+    server = await openHttpsServer({
       host: "127.0.0.1",
       port: 0,
       tls: await material(ca, clusterId, "member", "n1"),
@@ -48,7 +48,7 @@ describe("the front door", () => {
       onUpgrade: (_req, socket) => socket.destroy(),
     });
   });
-  afterAll(() => door.close());
+  afterAll(() => server.close());
 
   it("serves whoever the certificate names, by that name", async () => {
     expect(await ask(await as("viewer"), "GET", "/v1/settings")).toEqual({ ok: true, status: 200, body: { ok: true } });
@@ -67,7 +67,7 @@ describe("the front door", () => {
     expect(kinds.find((k) => k.what === "connect: wrongCluster")?.address).toBe("127.0.0.1");
   });
 
-  it("turns away a viewer that writes and an operator at the peers' door, and records who it was", async () => {
+  it("turns away a viewer that writes and an operator at the peers' server, and records who it was", async () => {
     ledger.drain();
     const refused = await ask(await as("viewer"), "POST", "/v1/commands");
     expect(refused).toMatchObject({ ok: true, status: 403, body: { reason: "forbidden" } });
@@ -87,7 +87,7 @@ describe("the front door", () => {
   it("does not count a bare connection that hangs up, nor does one disturb it", async () => {
     ledger.drain();
     await new Promise<void>((resolve) => {
-      const socket = connect(door.port, "127.0.0.1", () => socket.end("hello?"));
+      const socket = connect(server.port, "127.0.0.1", () => socket.end("hello?"));
       socket.on("close", () => resolve());
       socket.on("error", () => undefined);
     });

@@ -9,6 +9,7 @@ import { reject, type Rejection } from "@aether/core/kernel/command";
 import { makeRegistry } from "@aether/core/kernel/registry";
 import { pathPattern, readers, route, routeGroup, type Route } from "@aether/core/kernel/route";
 import { listQuery, Written } from "@aether/core/kernel/route-shapes";
+import { RemoveSetting } from "@aether/core/setting/commands";
 import { settingRoutes } from "@aether/core/setting/routes";
 import { setting } from "@aether/core/setting/setting";
 import { boxNoun } from "@aether/store/events/testing/box-noun";
@@ -47,6 +48,14 @@ const boxRoutes = routeGroup("boxes", "Boxes.", {
       show: (rows, id, { query }) =>
         id === query.not ? undefined : [id, ...["box", "setting"].filter((noun) => rows.get(noun, id))].join(" "),
     },
+  }),
+  faulty: route({
+    method: "POST",
+    path: "/faulty",
+    roles: readers,
+    summary: "Throws",
+    success: Written,
+    command: () => RemoveSetting.of("no key", {}),
   }),
   broken: route({ method: "GET", path: "/broken", roles: readers, summary: "Fails", raw: "text/plain", always: true }),
 });
@@ -121,6 +130,10 @@ describe("a route that declares a command", () => {
       async () => void (await member.ask({ type: "FillBox", id: "late", content: 1 })),
     );
     expect(await ask("POST", "/boxes/late", "2")).toMatchObject({ answer: { content: 3 } });
+  });
+
+  it("answers with the refusal that a command's constructor throws", async () => {
+    expect(await ask("POST", "/faulty")).toMatchObject({ status: 400, reason: "invalid" });
   });
 
   it("has its own limit for the body", async () => {
