@@ -1,7 +1,7 @@
 /** The files of a context, read and judged: a member that refuses a certificate hangs up without saying why. */
+import { addLine } from "@aether/core/operator/person";
 import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { addLine } from "@aether/core/operator/state";
 import { isValidAt, validityOf } from "@aether/node/identity/validity";
 import { certificateOf, personOf, type Person } from "../identity/person.ts";
 import { exit, Failure } from "../shell/failure.ts";

@@ -1,9 +1,9 @@
 /** Who a person is: by their account on this computer, and by their certificate. */
+import { isPersonRole, type PersonRole } from "@aether/core/operator/person";
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { userInfo } from "node:os";
 import { personName } from "@aether/core/kernel/grammar";
-import { isPersonRole, type PersonRole } from "@aether/core/operator/state";
 import { isRefusal, readIdentity } from "@aether/node/identity/certificate-identity";
 import { usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";

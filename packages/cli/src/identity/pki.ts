@@ -1,8 +1,8 @@
 /** The cluster's certificates on the operator's machine. What is there and sound is kept; what is due or not valid now is renewed. */
+import { personDays } from "@aether/core/operator/person";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { readIfThere, writeDurably } from "@aether/cloud/local/durable-file";
-import { personDays } from "@aether/core/operator/state";
 import { caKeyFile, deriveCa, deriveCaKey, type ClusterCa } from "@aether/node/identity/cluster-ca";
 import { reissue } from "@aether/node/identity/reissue";
 import { isValidAt, validityOf } from "@aether/node/identity/validity";

@@ -1,7 +1,7 @@
+import { daysMax } from "@aether/core/operator/person";
 import { generateKeyPairSync, randomUUID, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { apiPaths } from "@aether/core/api/client-paths";
-import { daysMax } from "@aether/core/operator/state";
 import { importHint, writeAccess } from "../context/access-file.ts";
 import type { CertificateAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { ClusterRecovered } from "../cluster/events.ts";
 import { clusterId, readyCluster, type RulesBench } from "../testing/rules-bench.ts";
 import { operatorsMax } from "./decide.ts";
-import { dayMs } from "./state.ts";
+import { dayMs } from "./person.ts";
 import { accessRefusal, allOperators, operatorOf } from "./view.ts";
 
 const add = { type: "AddOperator", id: "oncall", role: "operator" };

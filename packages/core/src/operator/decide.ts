@@ -3,7 +3,8 @@ import { reject, type DecideContext, type Decision, type Rejection } from "../ke
 import type { World } from "../kernel/world.ts";
 import * as commands from "./commands.ts";
 import { CertificateRecorded, OperatorAdded, OperatorRevoked } from "./events.ts";
-import { addLine, dayMs, operators, personDays } from "./state.ts";
+import { addLine, dayMs, personDays } from "./person.ts";
+import { operators } from "./state.ts";
 import { accessRefusal, operatorOf } from "./view.ts";
 
 /** Revoked names count: their rows are what refuses them. */

@@ -2,7 +2,8 @@
 import { theCluster } from "../cluster/state.ts";
 import { reject, type Rejection } from "../kernel/command.ts";
 import type { Stored, World } from "../kernel/world.ts";
-import { addLine, operators, type OperatorRow } from "./state.ts";
+import { addLine } from "./person.ts";
+import { operators, type OperatorRow } from "./state.ts";
 
 const recoveredAt = (world: World): number => Math.max(0, ...(theCluster(world)?.row.recoveries ?? []).map(({ upTo }) => upTo));
 

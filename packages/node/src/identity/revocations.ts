@@ -1,7 +1,8 @@
 /** Whom this member refuses although the CA signed their certificate, by the rows that it has applied. */
 import type { Rejection } from "@aether/core/kernel/command";
 import type { Identity } from "@aether/core/kernel/event";
-import { isPersonRole, type OperatorRow } from "@aether/core/operator/state";
+import { isPersonRole } from "@aether/core/operator/person";
+import type { OperatorRow } from "@aether/core/operator/state";
 import { accessRefusal, allOperators } from "@aether/core/operator/view";
 import type { EventStore } from "@aether/store/types";
 import type { PeerIdentity } from "./certificate-identity.ts";
