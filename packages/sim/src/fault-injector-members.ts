@@ -88,7 +88,7 @@ export class MemberFaultInjector {
 
   /**
    * Two voters become learners in one step, or one does while learners become voters: that takes a joint membership. What the
-   * rows want is restored by the leader's keeper. Only while every disk is sound, for a few of them may then decide alone.
+   * rows want is restored by the membership controller. Only while every disk is sound, for a few of them may then decide alone.
    */
   changeSeveral(): void {
     const { nodes, history, world } = this.#cluster;
@@ -108,7 +108,7 @@ export class MemberFaultInjector {
   }
 
   /**
-   * Somebody changes the membership over the heads of the rows, several members at once among it; the keeper mends it. Some of it is
+   * Somebody changes the membership over the heads of the rows, several members at once among it; the controller undoes it. Some of it is
    * nonsense: numbers that nobody has, the same twice, what is so already. Voters stay such that sound disks are a quorum.
    */
   change(): void {
@@ -158,7 +158,7 @@ export class MemberFaultInjector {
     return "reason" in after || isQuorum(after, (id) => sound.includes(id));
   }
 
-  /** A number that a node has is not removed here: the keeper would want it back, and a removed number is never admitted again. */
+  /** A number that a node has is not removed here: the controller would want it back, and a removed number is never admitted again. */
   #draw(chance: Stream): Change[] {
     const members = this.#cluster.nodes.flatMap(({ member }) => (member === null ? [] : [member]));
     const given = Array.from({ length: Math.max(0, ...members) }, (_, i) => i + 1);

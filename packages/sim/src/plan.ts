@@ -1,6 +1,7 @@
 /** What a seed draws once, before its run begins: the ranges of the fault model stand here, and nowhere else. */
 import type { DeviceFaults } from "./disk/device.ts";
 import type { NetworkFaults } from "./net/network.ts";
+import { drawServices, idleControllers, type ServicesPlan } from "./plan-services.ts";
 import { makeStream, type Stream } from "./world/stream.ts";
 
 /** Kinds of faults that can be taken out of a run one by one, to find the ones that matter. */
@@ -30,6 +31,8 @@ export const faultKinds = [
   "restore",
   "recover",
   "backup",
+  "cloud",
+  "refusal",
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
@@ -64,7 +67,7 @@ export type PinnedPlan = Partial<Omit<Plan, "network" | "device">> & {
 };
 
 /** Chances are per second of virtual time and, where that makes sense, per node. */
-export interface Plan {
+export interface Plan extends ServicesPlan {
   readonly seed: number;
   readonly profile: WorkloadProfile;
   readonly forMs: number;
@@ -115,10 +118,6 @@ export interface Plan {
   readonly thinkMs: number;
   /** Share of writes that are tried once only: what they are told is final. */
   readonly onceShare: number;
-  /** Who keep backups and restore them, and how long they wait in between. */
-  readonly restorers: number;
-  readonly restoreEveryMs: number;
-  readonly backupsPerS: number;
   readonly snapshotEvery: number;
   readonly keepEntries: number;
   readonly flushMs: number;
@@ -153,8 +152,7 @@ export function drawPlan(options: RunOptions): Plan {
   const rare = { pairs: 0, changesInARow: 0, oldDisksAlone: off("partition", 0.4) };
   const plan: Plan = {
     ...drawCommon(options, off),
-    ...drawRestores(seed, off),
-    ...drawBackups(seed, off),
+    ...drawServices(seed, off),
     ...rare,
     profile: "none",
   };
@@ -174,7 +172,7 @@ function withUpgrade(plan: Plan, forMs: number | undefined): Plan {
     settledMs: draw.between(100, 2_000),
     finalizes: draw.chance(0.5),
   };
-  return { ...plan, forMs: forMs ?? length, upgrade };
+  return { ...plan, ...idleControllers, forMs: forMs ?? length, upgrade };
 }
 
 /** Kinds of faults that came to be later do not reach into runs that were pinned earlier. */
@@ -295,18 +293,7 @@ function inChanges({ network, device }: Plan, draw: Stream, off: Off): Partial<P
   };
 }
 
-function drawRestores(seed: number, off: Off): Pick<Plan, "restorers" | "restoreEveryMs"> {
-  const draw = makeStream(seed, "plan/restores");
-  const restorers = off("restore", draw.chance(0.4) ? 1 + draw.below(2) : 0);
-  return { restorers, restoreEveryMs: draw.between(50, draw.pick([300, 1_000])) };
-}
-
-function drawBackups(seed: number, off: Off): Pick<Plan, "backupsPerS"> {
-  const draw = makeStream(seed, "plan/backups");
-  return { backupsPerS: off("backup", draw.chance(0.3) ? draw.between(0.5, draw.pick([2, 10])) : 0) };
-}
-
-type NotCommon = "profile" | "pairs" | "changesInARow" | "oldDisksAlone" | "restorers" | "restoreEveryMs" | "backupsPerS";
+type NotCommon = "profile" | "pairs" | "changesInARow" | "oldDisksAlone" | keyof ServicesPlan;
 type Common = Omit<Plan, NotCommon>;
 
 function drawCommon({ seed, forMs, defect }: RunOptions, off: Off): Common {

@@ -14,6 +14,7 @@ import { checkPast } from "./checks/reading-back.ts";
 import { checkStanding } from "./cluster/standing-check.ts";
 import { Watcher } from "./checks/watching.ts";
 import { Cluster } from "./cluster/cluster.ts";
+import { checkControllers } from "./cluster/controller-checks.ts";
 import { initialise, insist, joinCluster } from "./cluster/newcomers.ts";
 import { addressOf, clusterId } from "./world/names.ts";
 import { stateOf } from "./cluster/state-text.ts";
@@ -63,16 +64,8 @@ export async function simulate(options: RunOptions): Promise<RunReport> {
   }
   const { world } = simulation.cluster;
   const { now: virtualMs, steps, trace, lines: timeline } = world;
-  return {
-    seed: options.seed,
-    plan: simulation.cluster.plan,
-    violation,
-    virtualMs,
-    steps,
-    trace,
-    counts: simulation.counts(),
-    timeline,
-  };
+  const { plan } = simulation.cluster;
+  return { seed: options.seed, plan, violation, virtualMs, steps, trace, counts: simulation.counts(), timeline };
 }
 
 class Simulation {
@@ -116,6 +109,8 @@ class Simulation {
     this.#judge();
     left?.recover();
     if (left !== null) await this.#must("a disk that is left is gone on with", limits.drain, () => left.done);
+    const readmitted = every(50, world, () => (this.cluster.nodes.forEach((node) => this.#readmit(node)), true));
+    await checkControllers(this.cluster, (rule, met) => this.#must(rule, limits.converge, () => readmitted() && met()));
     if (this.#upgrade !== null) await this.#refuseLatecomer(this.#upgrade);
   }
 
@@ -139,6 +134,7 @@ class Simulation {
       ...named("clients", clients),
       ...named("restorers", restorers),
       ...named("backups", this.#backups.counts),
+      ...named("cloud", this.cluster.cloud.counts),
       ...named("watch", watched),
       ...named("upgrade", this.#upgrade?.counts ?? {}),
     ]);

@@ -249,7 +249,7 @@ describe("a machine that never becomes a node", () => {
 
 type Step =
   | { readonly k: "looks"; readonly mishaps: readonly Mishap[]; readonly ms: number }
-  | { readonly k: "lose" | "cut" | "mend" | "leave" | "retry"; readonly node: string }
+  | { readonly k: "lose" | "cut" | "reconnect" | "leave" | "retry"; readonly node: string }
   | { readonly k: "scale"; readonly size: number }
   | { readonly k: "leader" };
 const node = fc.constantFrom("n1", "n2", "n3", "n4", "n5");
@@ -262,7 +262,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
       ms: fc.constantFrom(1_000, 5_000, windowMs, 130_000, roomAgainMs),
     }),
   },
-  { weight: 3, arbitrary: fc.record({ k: fc.constantFrom("lose", "cut", "mend", "leave", "retry"), node }) },
+  { weight: 3, arbitrary: fc.record({ k: fc.constantFrom("lose", "cut", "reconnect", "leave", "retry"), node }) },
   { weight: 1, arbitrary: fc.record({ k: fc.constant("scale" as const), size: fc.integer({ min: 3, max: 5 }) }) },
   { weight: 1, arbitrary: fc.record({ k: fc.constant("leader" as const) }) },
 );
@@ -280,7 +280,7 @@ function take(cloud: ModelledCloud, one: Step): void {
       return loseMachine(cloud, one.node);
     case "cut":
       return void cloud.cutOff.add(one.node);
-    case "mend":
+    case "reconnect":
       return void cloud.cutOff.delete(one.node);
     case "retry":
       return void cloud.say({ type: "RetryInstance", id: one.node });

@@ -3,13 +3,15 @@
  * A machine is replaced only when it is proven gone, or was stopped and seen stopped; what is not in the rows is never touched.
  */
 import { theCluster } from "../cluster/state.ts";
-import type { InstanceRow } from "../instance/state.ts";
+import { RecordGone, RecordInstance, RemoveInstance, StopInstance, WantInstance } from "../instance/commands.ts";
+import { instances, type InstanceRow } from "../instance/state.ts";
 import { mayLive } from "../instance/transitions.ts";
 import type { Command } from "../kernel/command.ts";
 import type { Stored, World } from "../kernel/world.ts";
 import { isCloud } from "../kernel/grammar.ts";
 import { quorumWithout } from "../node/quorum.ts";
-import { hasJoined, type NodeRow } from "../node/state.ts";
+import { ForgetNode } from "../node/commands.ts";
+import { hasJoined, members, type NodeRow } from "../node/state.ts";
 import { choosePlace } from "./place.ts";
 
 export interface FleetSettings {
@@ -23,7 +25,7 @@ export interface FleetSettings {
 }
 
 /** What the leader saw last of a machine. Lost with leadership, which costs two looks. */
-export interface Sight {
+export interface Observation {
   /** The vendor's name of it. */
   readonly instance: string;
   readonly state: "pending" | "running" | "stopping" | "stopped" | "deleting" | "failed" | "absent";
@@ -40,7 +42,7 @@ export interface Sight {
 export interface FleetFacts {
   readonly world: World;
   /** By node. */
-  readonly seen: ReadonlyMap<string, Sight>;
+  readonly seen: ReadonlyMap<string, Observation>;
   /** When this member began to lead, Unix milliseconds: what rows say of silence may be of before a restart of everything. */
   readonly leadingSince: number;
 }
@@ -79,20 +81,42 @@ export const joinedWithinMs = 600_000;
 /** When every place was tried and none had room. */
 export const roomAgainMs = 600_000;
 
-/** Pure: equal arguments give equal acts. `now` is Unix milliseconds, of the clock that the log's times come from. */
-export function planFleet(facts: FleetFacts, settings: FleetSettings, now: number): readonly Act[] {
+export interface NodePlan {
+  readonly node: string;
+  readonly act: Act | null;
+  /** When the passing of time alone may change this plan; Infinity for never. */
+  readonly nextAt: number;
+}
+
+/** The acts for all nodes. Pure. `now` is cluster time. */
+export const planFleet = (facts: FleetFacts, settings: FleetSettings, now: number): readonly Act[] =>
+  planNodes(facts, settings, now, "all").flatMap(({ act }) => act ?? []);
+
+/**
+ * Plans for the named nodes, and reads the instance of no other. Members are the exception: only one is replaced at a time, so naming one
+ * plans for all of them.
+ */
+export function planNodes(
+  facts: FleetFacts,
+  settings: FleetSettings,
+  now: number,
+  names: readonly string[] | "all",
+): readonly NodePlan[] {
   const { world } = facts;
-  const cluster = theCluster(world)?.row;
-  if (cluster === undefined || !isCloud(cluster.provider) || cluster.state !== "ready") return [];
-  const byName = <R>(all: Iterable<Stored<R>>) => [...all].toSorted((a, b) => (a.id < b.id ? -1 : 1));
-  const nodes = byName(world.all<NodeRow>("node"));
-  const rows = byName(world.all<InstanceRow>("instance")).map(({ row }) => row);
+  if (!managesInstances(world)) return [];
+  const named = names === "all" ? Array.from(world.all(instances), ({ id }) => id) : names;
+  const others = named.filter((name) => world.get(members, name) === undefined).toSorted();
+  const withMembers = names === "all" || others.length < named.length;
+  const nodes = withMembers ? [...world.all(members)].toSorted((a, b) => (a.id < b.id ? -1 : 1)) : [];
   const healed = settings.healAfterMs === null ? null : nextToHeal(facts, nodes, settings.healAfterMs, now);
-  const planner = new Planner(facts, settings, now, rows, healed);
-  const withNode = nodes.map((node) => planner.ofNode(node, world.get<InstanceRow>("instance", node.id)?.row));
-  const known = new Set(nodes.map(({ id }) => id));
-  const without = rows.filter(({ node }) => !known.has(node)).map((row) => planner.ofLeaving(row, "its node is forgotten"));
-  return [...withNode, ...without].filter((act) => act !== null);
+  const planner = new Planner(facts, settings, now, healed);
+  return [...nodes.map(({ id }) => id), ...others].map((name) => planner.plan(name));
+}
+
+/** Until the cluster is ready, bootstrap makes the machines. */
+export function managesInstances(world: World): boolean {
+  const cluster = theCluster(world)?.row;
+  return cluster !== undefined && isCloud(cluster.provider) && cluster.state === "ready";
 }
 
 /** Since when it is lost, to this leader's knowledge, and has had its chance to come back. */
@@ -111,16 +135,16 @@ function nextToHeal(
   healAfterMs: number,
   now: number,
 ): string | null {
-  const rowOf = (node: string): InstanceRow | undefined => world.get<InstanceRow>("instance", node)?.row;
-  const members = nodes.filter(({ row }) => isStaying(row) && hasJoined(row));
-  const halfway = members.find(({ id, row }) => {
+  const rowOf = (node: string): InstanceRow | undefined => world.get(instances, node)?.row;
+  const staying = nodes.filter(({ row }) => isStaying(row) && hasJoined(row));
+  const halfway = staying.find(({ id, row }) => {
     const state = rowOf(id)?.state;
     if (state === undefined) return false;
     const isBack = state === "enrolled" && row.duty === "joining" && row.retired.length > 0 && row.contact !== "lost";
     return isBack || (state !== "enrolled" && mayLive(state));
   });
   if (halfway !== undefined) return halfway.id;
-  const lost = members.filter((node) => {
+  const lost = staying.filter((node) => {
     const row = rowOf(node.id);
     const isLost = node.row.contact === "lost" && row !== undefined;
     return isLost && now - lostSince(node, row, leadingSince) >= healAfterMs;
@@ -130,6 +154,7 @@ function nextToHeal(
 }
 
 class Planner {
+  readonly #world: World;
   readonly #seen: FleetFacts["seen"];
   readonly #settings: FleetSettings;
   readonly #now: number;
@@ -139,14 +164,11 @@ class Planner {
   readonly #windowMs: number;
   /** Machines in each zone, those included that are wanted in this plan. */
   readonly #inZone = new Map<string, number>();
+  /** Of the node that is being planned for. */
+  #nextAt = Infinity;
 
-  constructor(
-    { seen, leadingSince }: FleetFacts,
-    settings: FleetSettings,
-    now: number,
-    rows: readonly InstanceRow[],
-    healed: string | null,
-  ) {
+  constructor({ world, seen, leadingSince }: FleetFacts, settings: FleetSettings, now: number, healed: string | null) {
+    this.#world = world;
     this.#seen = seen;
     this.#leadingSince = leadingSince;
     this.#settings = settings;
@@ -155,10 +177,26 @@ class Planner {
     const { pace = 1 } = settings;
     this.#windowMs = windowMs * pace;
     this.#pace = pace;
-    for (const { zone, state } of rows) if (mayLive(state)) this.#count(zone);
+    for (const zone of settings.zones) this.#inZone.set(zone, world.countBy(instances, "zone", zone));
   }
 
-  ofNode(node: Stored<NodeRow>, row: InstanceRow | undefined): Act | null {
+  plan(name: string): NodePlan {
+    this.#nextAt = Infinity;
+    const [node, row] = [this.#world.get(members, name), this.#world.get(instances, name)?.row];
+    const { healAfterMs } = this.#settings;
+    if (healAfterMs !== null && node?.row.contact === "lost")
+      this.#reached(lostSince(node, row, this.#leadingSince) + healAfterMs);
+    const act = node === undefined ? row && this.#ofLeaving(row, "its node is forgotten") : this.#ofNode(node, row);
+    return { node: name, act: act ?? null, nextAt: this.#nextAt };
+  }
+
+  /** Compare with the time through this, so that the plan says when to plan again. */
+  #reached(at: number): boolean {
+    if (this.#now < at) this.#nextAt = Math.min(this.#nextAt, at);
+    return this.#now >= at;
+  }
+
+  #ofNode(node: Stored<NodeRow>, row: InstanceRow | undefined): Act | null {
     if (node.row.left) return this.#ofLeft(node, row);
     if (row === undefined || !mayLive(row.state)) return this.#ofMissing(node, row);
     switch (row.state) {
@@ -171,19 +209,19 @@ class Planner {
       case "enrolled":
         return this.#ofEnrolled(node, row);
       default:
-        return this.ofLeaving(row, row.why);
+        return this.#ofLeaving(row, row.why);
     }
   }
 
   /** Its row stays until the machine is gone, so that a restart of the whole cluster does not forget it. */
   #ofLeft({ id, row: node }: Stored<NodeRow>, row: InstanceRow | undefined): Act | null {
     // a member without a row: there may be a machine that nobody has handed over
-    if (row === undefined) return hasJoined(node) ? null : say("ForgetNode", id, {});
-    return mayLive(row.state) ? this.ofLeaving(row, "its node has left") : say("ForgetNode", id, {});
+    if (row === undefined) return hasJoined(node) ? null : say(ForgetNode.of(id, {}));
+    return mayLive(row.state) ? this.#ofLeaving(row, "its node has left") : say(ForgetNode.of(id, {}));
   }
 
   /** What was once wanted is made first, so that there is something that can be deleted and seen to be gone. */
-  ofLeaving(row: InstanceRow, why: string): Act | null {
+  #ofLeaving(row: InstanceRow, why: string): Act | null {
     if (!mayLive(row.state)) return null;
     const { node, attempt, state, id: instance } = row;
     if (instance === null) return ensure(row);
@@ -191,7 +229,7 @@ class Planner {
     const known = { node, attempt, instance };
     if (state === "removing") return this.#isDue(row, this.#windowMs) ? { do: "call", call: "delete", ...known } : null;
     if (state === "stopping") return this.#isDue(row, this.#windowMs) ? { do: "call", call: "stop", ...known } : null;
-    return say("RemoveInstance", node, { attempt, instance, why: state === "stopped" ? `${row.why}: it is stopped` : why });
+    return say(RemoveInstance.of(node, { attempt, instance, why: state === "stopped" ? `${row.why}: it is stopped` : why }));
   }
 
   #ofMissing({ id, row: node }: Stored<NodeRow>, row: InstanceRow | undefined): Act | null {
@@ -199,23 +237,25 @@ class Planner {
     if (hasJoined(node) && (row === undefined || this.#healed !== id)) return null;
     const tried = row?.state === "refused" ? row.tried : [];
     const place = choosePlace(this.#settings, tried, this.#inZone);
-    if (place === null && this.#now - (row?.since ?? 0) < roomAgainMs) return null;
+    if (place === null && !this.#reached((row?.since ?? 0) + roomAgainMs)) return null;
     const { zone, size } = place ?? choosePlace(this.#settings, [], this.#inZone) ?? this.#first();
     this.#count(zone);
     const why = hasJoined(node) ? "its machine was lost" : "it is joining and has no machine";
-    return say("WantInstance", id, { attempt: (row?.attempt ?? 0) + 1, zone, size, why });
+    // The executor knows the digest of the specification, and fills it in.
+    return say(WantInstance.of(id, { attempt: (row?.attempt ?? 0) + 1, zone, size, spec: "", why }));
   }
 
   #ofAccepted(row: InstanceRow): Act | null {
     const { node, attempt, id: instance, since } = row;
     if (instance === null) throw new Error(`the instance of ${node} is accepted and has no name`);
     if (this.#isGone(row)) return gone(row, "it ended before it ran");
-    const sight = this.#sightOf(row);
-    if (sight?.state === "running" && sight.address !== "")
-      return say("RecordInstance", node, { attempt, step: "running", instance, address: sight.address });
-    const remove = (why: string): Act => say("RemoveInstance", node, { attempt, instance, why });
-    if (sight?.state === "failed" || sight?.state === "stopped") return remove(`it is ${sight.state} and has never run`);
-    if (this.#ageOf(row) >= runningWithinMs) return remove(`it did not run within ${runningWithinMs / 60_000} minutes`);
+    const observation = this.#observationOf(row);
+    if (observation?.state === "running" && observation.address !== "")
+      return say(RecordInstance.of(node, { attempt, step: "running", instance, address: observation.address }));
+    const remove = (why: string): Act => say(RemoveInstance.of(node, { attempt, instance, why }));
+    if (observation?.state === "failed" || observation?.state === "stopped")
+      return remove(`it is ${observation.state} and has never run`);
+    if (this.#hasWaited(row, runningWithinMs)) return remove(`it did not run within ${runningWithinMs / 60_000} minutes`);
     return this.#look(row, lookEvery(this.#now - since) * this.#pace);
   }
 
@@ -223,12 +263,13 @@ class Planner {
     const { node: id, attempt, id: instance, address } = row;
     if (instance === null || address === null) throw new Error(`the instance of ${id} runs and has no name or address`);
     // it was enrolled and has come, though nobody was left to record that
-    if (hasJoined(node) && node.contact !== "lost") return say("RecordInstance", id, { attempt, step: "enrolled", instance });
+    if (hasJoined(node) && node.contact !== "lost") return say(RecordInstance.of(id, { attempt, step: "enrolled", instance }));
     if (this.#isGone(row)) return gone(row, "it ended before it was enrolled");
-    const sight = this.#sightOf(row);
-    const remove = (why: string): Act => say("RemoveInstance", id, { attempt, instance, why });
-    if (sight?.state === "failed" || sight?.state === "stopped") return remove(`it is ${sight.state} and was never enrolled`);
-    if (this.#ageOf(row) >= enrolledWithinMs) return remove(`it was not enrolled within ${enrolledWithinMs / 60_000} minutes`);
+    const observation = this.#observationOf(row);
+    const remove = (why: string): Act => say(RemoveInstance.of(id, { attempt, instance, why }));
+    if (observation?.state === "failed" || observation?.state === "stopped")
+      return remove(`it is ${observation.state} and was never enrolled`);
+    if (this.#hasWaited(row, enrolledWithinMs)) return remove(`it was not enrolled within ${enrolledWithinMs / 60_000} minutes`);
     return (
       this.#look(row, lookEnrollingMs * this.#pace) ?? {
         do: "call",
@@ -243,15 +284,15 @@ class Planner {
   }
 
   #ofEnrolled({ id, row: node }: Stored<NodeRow>, row: InstanceRow): Act | null {
-    const isOverdue = !hasJoined(node) && this.#ageOf(row) >= joinedWithinMs;
+    const isOverdue = !hasJoined(node) && this.#hasWaited(row, joinedWithinMs);
     if (node.contact !== "lost" && !isOverdue) return null;
     if (this.#isGone(row)) return gone(row, "the vendor has none such any more");
-    const sight = this.#sightOf(row);
-    const isFresh = sight !== undefined && sight.state !== "absent" && this.#now - sight.at < this.#windowMs;
+    const observation = this.#observationOf(row);
+    const isFresh = observation !== undefined && observation.state !== "absent" && this.#now - observation.at < this.#windowMs;
     // What answers is not dead, whatever keeps it from being heard: an operator is told of it, and its machine stays.
-    if (this.#healed === id && isFresh && sight.isAwake !== true) {
-      const why = `its node was lost and it is still ${sight.state}`;
-      return say("StopInstance", id, { attempt: row.attempt, why });
+    if (this.#healed === id && isFresh && observation.isAwake !== true) {
+      const why = `its node was lost and it is still ${observation.state}`;
+      return say(StopInstance.of(id, { attempt: row.attempt, why }));
     }
     return this.#look(row, this.#windowMs, true);
   }
@@ -263,9 +304,9 @@ class Planner {
     return { zone, size };
   }
 
-  /** How long this leader has had to bring the row further. */
-  #ageOf({ since }: InstanceRow): number {
-    return this.#now - Math.max(since, this.#leadingSince);
+  /** Whether this leader has had so long to bring the row further. */
+  #hasWaited({ since }: InstanceRow, ms: number): boolean {
+    return this.#reached(Math.max(since, this.#leadingSince) + ms);
   }
 
   #count(zone: string): void {
@@ -273,31 +314,35 @@ class Planner {
   }
 
   /** What was seen of the machine that the row is about. */
-  #sightOf({ node, id }: InstanceRow): Sight | undefined {
-    const sight = this.#seen.get(node);
-    return sight?.instance === id ? sight : undefined;
+  #observationOf({ node, id }: InstanceRow): Observation | undefined {
+    const observation = this.#seen.get(node);
+    return observation?.instance === id ? observation : undefined;
   }
 
   #isGone(row: InstanceRow): boolean {
-    const sight = this.#sightOf(row);
-    return sight?.state === "absent" && sight.absentSince !== null && sight.at - sight.absentSince >= this.#windowMs;
+    const observation = this.#observationOf(row);
+    return (
+      observation?.state === "absent" &&
+      observation.absentSince !== null &&
+      observation.at - observation.absentSince >= this.#windowMs
+    );
   }
 
   /** Something absent is asked for again only after the window. */
   #isDue(row: InstanceRow, everyMs: number): boolean {
-    const sight = this.#sightOf(row);
-    return sight?.state !== "absent" || this.#now - sight.at >= everyMs;
+    const observation = this.#observationOf(row);
+    return observation?.state !== "absent" || this.#reached(observation.at + everyMs);
   }
 
   #look(row: InstanceRow, everyMs: number, dial = false): Act | null {
     const { node, attempt, id: instance } = row;
-    const sight = this.#sightOf(row);
-    const every = sight?.state === "absent" ? this.#windowMs : everyMs;
-    if (instance === null || (sight !== undefined && this.#now - sight.at < every)) return null;
+    const observation = this.#observationOf(row);
+    const every = observation?.state === "absent" ? this.#windowMs : everyMs;
+    if (instance === null || (observation !== undefined && !this.#reached(observation.at + every))) return null;
     return { do: "call", call: "look", node, attempt, instance, ...(dial ? { dial } : {}) };
   }
 }
 
-const say = (type: string, id: string, fields: object): Act => ({ do: "say", command: { type, id, ...fields } });
-const gone = ({ node, attempt }: InstanceRow, how: string): Act => say("RecordGone", node, { attempt, how });
+const say = (command: Command): Act => ({ do: "say", command });
+const gone = ({ node, attempt }: InstanceRow, how: string): Act => say(RecordGone.of(node, { attempt, how }));
 const ensure = ({ node, attempt, zone, size }: InstanceRow): Act => ({ do: "call", call: "ensure", node, attempt, zone, size });

@@ -3,7 +3,7 @@ import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Table, World } from "../kernel/world.ts";
 import type { Area, FleetEvent } from "./events.ts";
 
-export interface Trouble {
+export interface InstanceCondition {
   readonly area: Area;
   readonly tag: string;
   readonly code: string;
@@ -32,7 +32,7 @@ export interface Targets {
 
 export interface FleetRow {
   /** At most one of each area. */
-  readonly troubles: readonly Trouble[];
+  readonly troubles: readonly InstanceCondition[];
   readonly targets: Targets | null;
 }
 

@@ -3,7 +3,7 @@ import type { EventContext } from "../kernel/event.ts";
 import type { Provider } from "../kernel/grammar.ts";
 import type { Table } from "../kernel/world.ts";
 import type { InstanceAdopted, InstanceEvent, InstanceWanted } from "./events.ts";
-import { stateAfter, type InstanceState } from "./transitions.ts";
+import { mayLive, stateAfter, type InstanceState } from "./transitions.ts";
 
 /** A place that had no room. */
 export interface Tried {
@@ -51,7 +51,14 @@ export interface InstanceRow {
   readonly held: boolean;
 }
 
-export const instances: Table<InstanceRow> = { name: "instance" };
+/** `zone` finds only machines that may exist. */
+export const instances: Table<InstanceRow, "zone" | "vendorId"> = {
+  name: "instance",
+  indexes: {
+    zone: (row) => (mayLive(row.state) ? [row.zone] : []),
+    vendorId: (row) => (row.id === null ? [] : [row.id]),
+  },
+};
 
 export const triedMax = 64;
 /** So many attempts may come to nothing before an operator is waited for. */

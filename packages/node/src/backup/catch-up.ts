@@ -1,5 +1,5 @@
 /**
- * Brings a member's repository up to what the rows say was recorded, when somebody asks for it now: the keeper's mirror comes to it a
+ * Brings a member's repository up to what the rows say was recorded, when somebody asks for it now: the controller's mirror comes to it a
  * moment later, and a quorum may hold a commit that this member has not fetched yet.
  */
 import { backupsOf } from "@aether/core/backup-job/state";

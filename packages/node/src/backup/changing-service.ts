@@ -6,6 +6,8 @@ export interface ChangingBackups {
   readonly current: BackupService;
   /** Begins anew with the settings that `start` finds by then. */
   restart(): void;
+  /** Calls back when `current` has been replaced. Returns the unsubscriber. */
+  onRestart(restarted: () => void): () => void;
   /** Resolves when nothing of it touches the store any more. */
   stop(): Promise<void>;
 }
@@ -15,17 +17,23 @@ export function makeChangingBackups(start: () => BackupService, prepare: (old: s
   let current = start();
   let last: Promise<void> = Promise.resolve();
   let stopped = false;
+  const listeners = new Set<() => void>();
   const replace = async (): Promise<void> => {
     if (stopped) return;
     await current.stop();
     await prepare(current.home.dir);
     current = start();
+    for (const listener of listeners) listener();
   };
   return {
     get current() {
       return current;
     },
     restart: () => void (last = last.then(replace)),
+    onRestart: (restarted) => {
+      listeners.add(restarted);
+      return () => listeners.delete(restarted);
+    },
     stop: async () => {
       stopped = true;
       await last;

@@ -3,7 +3,7 @@
  * that the other has no longer go. Broken off anywhere, it is the repository that it was, with packs that nothing needs yet.
  */
 import { createHash } from "node:crypto";
-import { fileFolder, replaceFile, withFile, type FileFolder, type OpenFile } from "@aether/store/file-folder";
+import { replaceFile, withFile, type FileFolder, type OpenFile } from "@aether/store/file-folder";
 import { ObjectDamaged } from "@aether/store/git/object";
 import { PackIndex } from "@aether/store/git/pack-index";
 import type { Repository } from "@aether/store/git/repository";
@@ -51,7 +51,7 @@ export async function mirror(home: RepositoryHome, source: MirrorSource, listing
     const anew = await mirrorAnew(home, source, listing);
     return { ...anew, bytes: bytes + anew.bytes };
   }
-  if (listing.shallow !== "") await replaceFile(fileFolder(home.dir), "shallow", listing.shallow);
+  if (listing.shallow !== "") await replaceFile(home.root, "shallow", listing.shallow);
   if (own !== head) await repository.moveHead(own, head);
   await removeOthers(home.packs, listing);
   await repository.refresh();

@@ -1,4 +1,5 @@
 /** Pushes what was recorded to the remote: again and again until it is taken, and never over what somebody else has put there. */
+import { FailPush, RecordPush } from "@aether/core/backup-job/commands";
 import { backupsOf } from "@aether/core/backup-job/state";
 import { BackupPushedAs } from "@aether/core/backup-job/events";
 import { theCluster } from "@aether/core/cluster/state";
@@ -52,7 +53,7 @@ export class Pusher {
   }
 
   /** On the leader: pushes the newest recorded commit if it is not at the remote. */
-  async look(): Promise<void> {
+  async look(wakeIn?: (ms: number) => void): Promise<void> {
     const { remote, store, now } = this.#o;
     if (store.role.state !== "leader") {
       this.#done = null;
@@ -60,16 +61,20 @@ export class Pusher {
       return;
     }
     const { last, pushed, pushFailed } = backupsOf(store.world);
-    if (remote === null || last === null || this.#looking || !this.#failed.over(now())) return;
+    if (remote === null || last === null || this.#looking) return;
     const there = pushed?.commit === last.commit && pushed.remote === remote && pushFailed === null;
     if (there || this.#done === last.commit) return;
+    if (!this.#failed.over(now())) return wakeIn?.(this.#failed.until - now());
     this.#looking = true;
     try {
       const result = await this.push(false);
       if (result.ok) {
         this.#done = last.commit;
         this.#failed.done();
-      } else this.#failed.failed(now());
+      } else {
+        this.#failed.failed(now());
+        wakeIn?.(this.#failed.until - now());
+      }
     } finally {
       this.#looking = false;
     }
@@ -96,11 +101,11 @@ export class Pusher {
     if (result.ok) {
       const { pushed: commit, as, bytes } = result;
       log.info("backup-pushed", { commit, remote, bytes });
-      await submit({ type: "RecordPush", id: cluster.name, commit, remote, ...(as === commit ? {} : { as }) });
+      await submit(RecordPush.of(cluster.name, { commit, remote, ...(as === commit ? {} : { as }) }));
     } else {
       const { why, hint } = pushFault(result, dir, remote);
       log.warn("backup-push-failed", { kind: result.kind, why });
-      if (last !== null) await submit({ type: "FailPush", id: cluster.name, commit: last.commit, remote, why, hint });
+      if (last !== null) await submit(FailPush.of(cluster.name, { commit: last.commit, remote, why, hint }));
     }
     return result;
   }

@@ -1,5 +1,5 @@
 /**
- * A member's own copy of the backups' repository: where it lies, what it holds as others fetch it, and one hand at a time on it. It is
+ * A member's own copy of the backups' repository: where it lies, what it holds as others fetch it, and one writer at a time on it. It is
  * made when it is first used, so that a member whose disk cannot take it is healthy but for its backups.
  */
 import { chmod, readdir, rename, rm, stat } from "node:fs/promises";
@@ -36,6 +36,10 @@ export class RepositoryHome {
 
   constructor(dir: string) {
     this.dir = dir;
+  }
+
+  get root(): FileFolder {
+    return fileFolder(this.dir);
   }
 
   get packs(): FileFolder {
@@ -76,7 +80,7 @@ export class RepositoryHome {
   /** The head is read before the packs are: what is listed holds it, unless packs are just being made one. */
   async listing(writes: boolean): Promise<RepositoryListing> {
     const head = await this.head();
-    const shallow = (await wholeFile(fileFolder(this.dir), "shallow").catch(orMissing))?.toString() ?? "";
+    const shallow = (await wholeFile(this.root, "shallow").catch(orMissing))?.toString() ?? "";
     const { packs } = this;
     const names = (await packs.list()).filter((name) => packName.test(name)).toSorted();
     const files = await Promise.all(names.map(async (name) => ({ name, bytes: await sizeOf(packs, name) })));

@@ -40,6 +40,14 @@ export class BackupSchedule {
     return now - this.#lastChange >= debounceMs || now - first >= debouncesMax * debounceMs ? causes.changed : null;
   }
 
+  /** The earliest time at which {@link due} may give a cause, unless more changes. */
+  get nextAt(): number {
+    const { intervalMs, debounceMs } = this.#settings;
+    const first = this.#firstChange;
+    const debounced = first === null ? Infinity : Math.min(this.#lastChange + debounceMs, first + debouncesMax * debounceMs);
+    return Math.min(this.#lastBackup + intervalMs, debounced);
+  }
+
   /** A backup of all that had changed at `began`. */
   done(now: number, began: number): void {
     this.#lastBackup = now;

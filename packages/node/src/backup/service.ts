@@ -1,5 +1,5 @@
 /**
- * The backups of one member, put together: its repository, the keeper that writes or mirrors it, the push, and the packing that keeps it
+ * The backups of one member, put together: its repository, the controller that writes or mirrors it, the push, and the packing that keeps it
  * small. Nothing here may end the member: what a disk or another member does wrong is recorded or logged, and tried again.
  */
 import { randomUUID } from "node:crypto";
@@ -10,6 +10,7 @@ import type { BackupSettings } from "@aether/core/config/backup-settings";
 import type { Command } from "@aether/core/kernel/command";
 import { registry } from "@aether/core/registry";
 import { joinedMembers } from "@aether/core/node/state";
+import { systemClock } from "@aether/raft/driver/system-clock";
 import { BackupReader } from "@aether/store/backup/backup-reader";
 import { BackupWriter } from "@aether/store/backup/backup-writer";
 import { consolidate } from "@aether/store/git/consolidate";
@@ -22,12 +23,14 @@ import type { Redacted } from "effect/Redacted";
 import type { Log } from "../process/log.ts";
 import { trustSystemAuthorities } from "../identity/system-authorities.ts";
 import type { Gateway } from "../gateway/gateway.ts";
+import { Runner } from "../runner/runner.ts";
 import { CatchUp, type Behind } from "./catch-up.ts";
 import type { PeerCopy } from "./copies.ts";
 import { backupFault } from "./fault.ts";
-import { BackupKeeper } from "./keeper.ts";
+import { BackupController } from "./controller.ts";
 import type { PeerRepositories } from "./peer-repository.ts";
 import { LastReplay } from "./last-replay.ts";
+import { backupControllers, type BackupPass, type BackupPasses } from "./passes.ts";
 import { Pusher } from "./pusher.ts";
 import { RepositoryHome } from "./repository-home.ts";
 
@@ -47,6 +50,7 @@ export interface BackupServiceParts {
 export interface BackupService {
   readonly settings: BackupSettings;
   readonly home: RepositoryHome;
+  readonly passes: BackupPasses;
   /** Whether this member's repository is the one that the others mirror. */
   readonly writes: boolean;
   /** Over the repository as it is now; rejects where it cannot be read. */
@@ -63,13 +67,19 @@ export interface BackupService {
   stop(): Promise<void>;
 }
 
-const lookMs = 200;
-/** While a backup is asked for. */
-const busyLookMs = 20;
 const submitMs = 10_000;
 const caughtUpMs = 2_000;
 
+/** Backups with a runner of their own, for a program that starts no other controller. */
 export function startBackups(p: BackupServiceParts): BackupService {
+  const service = openBackups(p);
+  const runner = new Runner(backupControllers({ current: service }), { ...p, timers: systemClock, clock: Date });
+  const close = service.stop.bind(service);
+  return Object.assign(service, { stop: () => runner.stop().then(close) });
+}
+
+/** Nothing is written, mirrored or pushed until a runner calls the service's `passes`. */
+export function openBackups(p: BackupServiceParts): BackupService {
   const { cluster, settings, store, log } = p;
   if (settings.remote?.startsWith("https:") === true && settings.remoteCa === null) trustSystemAuthorities();
   const home = new RepositoryHome(repositoryFolder(p));
@@ -91,13 +101,13 @@ export function startBackups(p: BackupServiceParts): BackupService {
     await home.repository();
     return BackupReader.open(home.dir, registry, ownPace());
   };
-  const keeper = new BackupKeeper({
+  const controller = new BackupController({
     cluster,
     settings,
     store,
     home,
     openWriter: async () => {
-      // one hand makes the repository
+      // only the home makes the repository
       await home.repository();
       return BackupWriter.open({ dir: home.dir, store, registry, cluster });
     },
@@ -112,13 +122,14 @@ export function startBackups(p: BackupServiceParts): BackupService {
     wallClock: Date.now,
     pause: (ms) => sleep(ms),
   });
-  const catchUp = catchUpOf(p, home, tidier, () => keeper.writes);
-  const loops = startLoops(p, home, keeper, pusher);
+  const catchUp = catchUpOf(p, home, tidier, () => controller.writes);
+  const running = passesOf(controller, pusher, ending.signal);
   return {
+    passes: running.passes,
     settings,
     home,
     get writes() {
-      return keeper.writes;
+      return controller.writes;
     },
     reader,
     newest: (withinMs) => catchUp.newest(withinMs),
@@ -128,11 +139,11 @@ export function startBackups(p: BackupServiceParts): BackupService {
     stop: async () => {
       ending.abort();
       moments.forget();
-      keeper.stopped = true;
+      controller.stopped = true;
       // what is being fetched breaks off
       p.peers.close();
-      await Promise.all([loops.stop(), catchUp.stop()]);
-      await keeper.stop();
+      await Promise.all([running.idle(), catchUp.stop()]);
+      await controller.stop();
       await tidier.stop();
     },
   };
@@ -162,33 +173,21 @@ const catchUpOf = (p: BackupServiceParts, home: RepositoryHome, tidier: Tidier, 
     patience: (ms) => sleep(ms, undefined, { ref: false }),
   });
 
-/** Both look again and again, and at once when the row of the backups has changed. */
-function startLoops(
-  p: BackupServiceParts,
-  home: RepositoryHome,
-  keeper: BackupKeeper,
+/** Passes that do nothing once `ending` is aborted, and a way to wait for those that run. */
+function passesOf(
+  controller: BackupController,
   pusher: Pusher,
-): { stop(): Promise<void> } {
-  const failed = (error: unknown): void => p.log.error("backups", { ...backupFault(error, home.dir) });
-  const looks = every(
-    () => (keeper.busy ? busyLookMs : lookMs),
-    () => keeper.look().catch(failed),
-  );
-  const pushes = every(
-    () => lookMs,
-    () => pusher.look().catch(failed),
-  );
-  const unsubscribe = p.store.onApplied((changed) => {
-    if (changed?.has(`backup/${p.cluster.name}`) !== true) return;
-    looks.wake();
-    pushes.wake();
-  });
-  return {
-    stop: async () => {
-      unsubscribe();
-      await Promise.all([looks.stop(), pushes.stop()]);
-    },
-  };
+  ending: AbortSignal,
+): { passes: BackupPasses; idle(): Promise<unknown> } {
+  const newest = new Map<object, Promise<void>>();
+  const passOf =
+    (part: BackupController | Pusher): BackupPass =>
+    async (wakeIn) => {
+      if (ending.aborted) return;
+      newest.set(part, part.look(wakeIn));
+      await newest.get(part);
+    };
+  return { passes: { write: passOf(controller), push: passOf(pusher) }, idle: () => Promise.allSettled(newest.values()) };
 }
 
 type Submitter = (command: Command) => Promise<Answer>;
@@ -202,33 +201,6 @@ function submittersOf({ node, store, gateway }: BackupServiceParts): {
   return {
     onLeader: (command) => new Promise((resolve) => store.submit({ command, actor, request: null }, resolve)),
     anywhere: (command) => gateway.settle({ command, actor, request: { client: `node:${node}`, id: randomUUID() } }, submitMs),
-  };
-}
-
-/** Calls `work` again and again, one at a time, so many ms apart; `wake`: after the turn of the event loop, unless it is running. */
-function every(ms: () => number, work: () => Promise<void>): { wake(): void; stop(): Promise<void> } {
-  let running: Promise<void> | null = null;
-  let stopped = false;
-  let timer: NodeJS.Timeout;
-  const later = (): void => {
-    clearTimeout(timer);
-    if (!stopped) timer = setTimeout(run, ms());
-  };
-  const run = (): void => {
-    if (stopped) return;
-    running ??= work().finally(() => {
-      running = null;
-      later();
-    });
-  };
-  later();
-  return {
-    wake: () => void setImmediate(run),
-    stop: async () => {
-      stopped = true;
-      clearTimeout(timer);
-      await running;
-    },
   };
 }
 

@@ -1,9 +1,10 @@
 /** The leader's controllers for the Raft group itself: membership, feature level, checkpoints and clocks. */
+import { RaiseFeatureLevel, RecordCheckpoint, RecordLogTimeAhead } from "@aether/core/cluster/commands";
 import { LogTimeAhead } from "@aether/core/cluster/events";
 import { featureLevel } from "@aether/core/cluster/feature-level";
 import { aheadLeastMs } from "@aether/core/cluster/times-ahead";
 import { theCluster } from "@aether/core/cluster/state";
-import type { NodeRow } from "@aether/core/node/state";
+import { membersOnDuty } from "@aether/core/node/state";
 import { upgradeOf } from "@aether/core/upgrade/state";
 import { settledDayMs } from "@aether/core/upgrade/versions";
 import type { NodeId } from "@aether/raft/types";
@@ -14,7 +15,7 @@ import { settledLevel, type LevelStatus } from "../member/levels.ts";
 import type { ControllerContext, NodeController } from "../runner/controller.ts";
 import { checkpointDue, checkpointMs, type CheckpointPace, checkpointStatement } from "./checkpoint.ts";
 import { makeContactClock } from "./contact.ts";
-import { makeMembershipKeeper } from "./membership.ts";
+import { makeMembershipExecutor } from "./membership.ts";
 
 export interface LeaderDutiesOptions {
   readonly cluster: { readonly id: string; readonly name: string };
@@ -65,7 +66,7 @@ function membershipController({ node, member, now, heardAgoMs, log }: LeaderDuti
     gapMs: sampleMs,
     onRole: (role) => contact.onRole(role),
     start: ({ world, submit, wake }) => {
-      const membership = makeMembershipKeeper({ node, world, raft: member.driver, now, silenceOf, submit, log });
+      const membership = makeMembershipExecutor({ node, world, raft: member.driver, now, silenceOf, submit, log });
       return {
         reconcile: async ({ changed, sweep }) => {
           wake();
@@ -93,7 +94,7 @@ function featureLevelController(o: LeaderDutiesOptions): NodeController {
           settledMs,
         );
         if (level === null) return [];
-        const answer = await submit({ type: "RaiseFeatureLevel", id: cluster.name, level });
+        const answer = await submit(RaiseFeatureLevel.of(cluster.name, { level }));
         if (answer.ok) log.info("feature-level", { from: reached, level });
         else log.warn("feature-level-refused", { level, reason: answer.rejection.reason, message: answer.rejection.message });
         return [];
@@ -129,7 +130,7 @@ function checkpointController({
           const { index: upTo, chain } = store.auditHead();
           const facts = { upTo, chain, state: store.stateDigest().digest, signer: node };
           const signature = signer.sign(checkpointStatement({ clusterId: cluster.id, ...facts }));
-          return [{ type: "RecordCheckpoint", id: cluster.name, ...facts, certificate: signer.certificate, signature }];
+          return [RecordCheckpoint.of(cluster.name, { ...facts, certificate: signer.certificate, signature })];
         },
       };
     },
@@ -169,16 +170,14 @@ async function recordTimesAhead(
   if (at - clock.now() <= aheadLeastMs) return;
   const row = theCluster(world)?.row;
   if (row === undefined || row.featureLevel < LogTimeAhead.level || row.timesAhead?.at(-1)?.log === at) return;
-  const answer = await submit({ type: "RecordLogTimeAhead", id: cluster.name, clock: clock.now() });
+  const answer = await submit(RecordLogTimeAhead.of(cluster.name, { clock: clock.now() }));
   if (answer.ok && answer.changed) log.warn("log-time-ahead", { ms: at - clock.now(), index: answer.index });
 }
 
 /** Entries get the right time from this member too; but whoever reads its clock directly, as certificates do, would be told a wrong one. */
 async function transferToSoundClock({ clock, log, member }: LeaderDutiesOptions, off: number): Promise<void> {
   const { membership, progress } = member.driver.status();
-  const onDuty = new Set(
-    [...member.store.world.all<NodeRow>("node")].flatMap(({ row }) => (row.duty === "on-duty" ? [row.member] : [])),
-  );
+  const onDuty = new Set(membersOnDuty(member.store.world).map((row) => row.member));
   const others = membership.voters.filter((id) => id !== member.member && onDuty.has(id));
   const able = others.filter((id) => clock.sound.has(id) && progress.get(id)?.active === true);
   const to = able.toSorted((a, b) => (progress.get(b)?.match ?? 0) - (progress.get(a)?.match ?? 0) || a - b)[0];

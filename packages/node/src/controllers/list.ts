@@ -1,17 +1,28 @@
 /** The controllers of a member. The daemon and the simulator both start them here, and differ only in the ports that they pass. */
 import type { Registry } from "@aether/core/kernel/registry";
+import { backupControllers, type BackupPort } from "../backup/passes.ts";
+import { instanceController, type CloudPort } from "../fleet/controller.ts";
+import type { Gateway } from "../gateway/gateway.ts";
 import { fromPure, type NodeController } from "../runner/controller.ts";
 import { Runner, type RunnerParts } from "../runner/runner.ts";
 import { leaderControllers, type LeaderDutiesOptions } from "./leader-duties.ts";
+import { refusalController, type RefusalControllerParts } from "./refusal-recorder.ts";
 
-export interface ControllerPorts extends Omit<LeaderDutiesOptions, "now">, Pick<RunnerParts, "timers" | "onError"> {
+export interface ControllerPorts
+  extends Omit<LeaderDutiesOptions, "now">, RefusalControllerParts, Pick<RunnerParts, "timers" | "onError"> {
   readonly registry: Registry;
+  readonly gateway: Gateway;
+  readonly cloud: CloudPort;
+  readonly backups: BackupPort;
 }
 
 export function startControllers(ports: ControllerPorts): Runner {
   const p = { ...ports, store: ports.member.store, now: () => ports.timers.now() };
   const controllers: readonly NodeController[] = [
     ...leaderControllers(p),
+    instanceController(p),
+    ...backupControllers(p.backups),
+    refusalController(p),
     ...p.registry.nouns.flatMap(({ controller }) => (controller === undefined ? [] : [fromPure(controller)])),
   ];
   return new Runner(controllers, p);

@@ -5,7 +5,7 @@ import { registry } from "@aether/core/registry";
 import { ChangeRefused } from "@aether/raft/errors";
 import type { Change, CoreStatus, Progress, RaftNode } from "@aether/raft/types";
 import { makeLog } from "../process/log.ts";
-import { factsOf, makeMembershipKeeper } from "./membership.ts";
+import { factsOf, makeMembershipExecutor } from "./membership.ts";
 
 const progress = (match: number, learner = false): Progress => ({
   state: "replicate",
@@ -29,7 +29,7 @@ const status = (over: Partial<CoreStatus> = {}): CoreStatus => ({
   ...over,
 });
 
-/** A world of three on-duty nodes, and what the keeper does about it. */
+/** A world of three on-duty nodes, and what the executor does about it. */
 const arrange = (
   current: CoreStatus,
   change: (c: readonly Change[]) => Promise<unknown> = () => Promise.resolve(),
@@ -46,7 +46,7 @@ const arrange = (
   act({ ...start, configuration: {}, members }, "ops", "operator");
   const submitted: Command[] = [];
   const lines: string[] = [];
-  const keeper = makeMembershipKeeper({
+  const executor = makeMembershipExecutor({
     node: "n1",
     world,
     raft: { status: () => current, change, transfer: () => Promise.resolve() } as unknown as RaftNode,
@@ -62,24 +62,24 @@ const arrange = (
       () => new Date(0),
     ),
   });
-  return { world, act, submitted, lines, keeper };
+  return { world, act, submitted, lines, executor };
 };
 
 describe("keeping the membership", () => {
   it("records the leader, admits first voters, and is silent when all is as wanted", async () => {
     const t = arrange(status());
-    await t.keeper.look();
-    await t.keeper.look();
+    await t.executor.look();
+    await t.executor.look();
     expect(t.submitted.map((c) => c.type)).toContain("RecordLeader");
     expect(t.submitted.filter((c) => c.type === "AdmitNode").map((c) => c.id)).toEqual(["n1", "n2", "n3"]);
     const before = t.submitted.length;
-    await t.keeper.look();
+    await t.executor.look();
     expect(t.submitted).toHaveLength(before);
   });
 
   it("does nothing at all when it does not lead", async () => {
     const t = arrange(status({ role: { state: "follower", term: 4, leader: 2 }, progress: new Map() }));
-    await t.keeper.look();
+    await t.executor.look();
     expect(t.submitted).toEqual([]);
   });
 
@@ -87,18 +87,18 @@ describe("keeping the membership", () => {
     const peers = new Map([1, 2, 3].map((id) => [id, progress(50)]));
     let now = 0;
     const t = arrange(status({ progress: peers }), undefined, () => now);
-    await t.keeper.look();
+    await t.executor.look();
     const contactOf = () => t.world.get<{ readonly contact: string }>("node", "n2")?.row.contact;
     expect(contactOf()).toBe("reachable");
     peers.set(2, { ...progress(50), active: false });
-    for (now of [1_000, 3_000]) await t.keeper.look();
+    for (now of [1_000, 3_000]) await t.executor.look();
     expect(contactOf()).toBe("reachable");
     for (now of [4_500, 60_000]) {
-      await t.keeper.look();
+      await t.executor.look();
       expect(contactOf()).toBe("suspected");
     }
     peers.set(2, progress(50));
-    await t.keeper.look();
+    await t.executor.look();
     expect(contactOf()).toBe("reachable");
   });
 
@@ -112,8 +112,8 @@ describe("keeping the membership", () => {
       asked.push(changes.map((c) => `${c.op} ${c.id}`).join());
       return Promise.reject(new ChangeRefused("configPending", 1));
     });
-    await t.keeper.look();
-    await t.keeper.look();
+    await t.executor.look();
+    await t.executor.look();
     expect(asked).toEqual(["remove 9", "remove 9"]);
     expect(t.lines.filter((line) => line.includes("membership-refused")).join()).toContain("configPending");
   });

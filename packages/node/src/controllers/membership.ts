@@ -14,7 +14,7 @@ import type { CoreStatus, NodeId, RaftNode } from "@aether/raft/types";
 import type { Answer } from "@aether/store/types";
 import type { Log } from "../process/log.ts";
 
-export interface MembershipKeeperOptions {
+export interface MembershipExecutorOptions {
   readonly node: string;
   readonly world: World;
   readonly raft: RaftNode;
@@ -27,7 +27,7 @@ export interface MembershipKeeperOptions {
   readonly log: Log;
 }
 
-export interface MembershipKeeper {
+export interface MembershipExecutor {
   /** One pass. Resolves when its actions are done or refused; the next pass tries again. It reads no row while nothing changes. */
   look(rowsChanged?: boolean): Promise<void>;
   /** Leadership was lost: what was counted does not count any more. */
@@ -37,7 +37,7 @@ export interface MembershipKeeper {
 const changeMs = 10_000;
 const transferMs = 5_000;
 
-export function makeMembershipKeeper(o: MembershipKeeperOptions): MembershipKeeper {
+export function makeMembershipExecutor(o: MembershipExecutorOptions): MembershipExecutor {
   let memory: Memory = emptyMemory;
   let unanswering = new Map<NodeId, number>();
   /** Summary of the facts of the last pass, if that found nothing to do. */
@@ -108,7 +108,7 @@ export function factsOf(node: string, status: CoreStatus, silenceMs: ReadonlyMap
   };
 }
 
-async function carryOut(o: MembershipKeeperOptions, action: Action): Promise<void> {
+async function carryOut(o: MembershipExecutorOptions, action: Action): Promise<void> {
   if (action.do === "command") return submit(o, action.command);
   const what =
     action.do === "transfer" ? `transfer to ${action.to}` : action.changes.map((c) => `${c.op} ${c.member}`).join(", ");
@@ -130,7 +130,7 @@ async function carryOut(o: MembershipKeeperOptions, action: Action): Promise<voi
 /** Errors of the driver that are answers: the next look finds the same to do, if it still is. */
 const refusals = new Set(["ChangeRefused", "TransferFailed"]);
 
-async function submit(o: MembershipKeeperOptions, command: Command): Promise<void> {
+async function submit(o: MembershipExecutorOptions, command: Command): Promise<void> {
   const answer = await o.submit(command);
   if (!answer.ok) {
     const { reason, message } = answer.rejection;

@@ -3,6 +3,7 @@
  * members that come later find it by its row.
  */
 import { randomUUID } from "node:crypto";
+import { MoveNode } from "@aether/core/node/commands";
 import type { Log } from "../process/log.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import type { Gateway } from "../gateway/gateway.ts";
@@ -32,7 +33,7 @@ export function startOwnAddress(o: OwnAddressOptions): () => void {
     if (performance.now() < notBefore) return;
     const answer = await o.gateway.settle(
       {
-        command: { type: "MoveNode", id: o.node, member: o.member, address: o.advertise },
+        command: MoveNode.of(o.node, { member: o.member, address: o.advertise }),
         actor: { name: o.node, role: "member" },
         request: { client: `member:${o.node}`, id: `address-${randomUUID()}` },
       },

@@ -2,46 +2,50 @@
  * Makes refusals visible in the log without letting whoever is refused write it: at most one entry per node in
  * {@link recordMs}, with counts. What cannot be recorded now is counted on.
  */
-import { randomUUID } from "node:crypto";
-import type { Submission } from "@aether/store/types";
+import { RecordRefusals } from "@aether/core/cluster/commands";
+import { theCluster } from "@aether/core/cluster/state";
 import type { Gateway } from "../gateway/gateway.ts";
-import type { Refusal, RefusalLedger } from "../gateway/refusals.ts";
+import type { RefusalLedger } from "../gateway/refusals.ts";
+import type { Log } from "../process/log.ts";
+import type { NodeController } from "../runner/controller.ts";
 
 export const recordMs = 2_000;
+/** From the first refusal to its entry, so that a burst shares one. */
+const collectMs = 1_000;
 const settleMs = 10_000;
 
-export interface RefusalRecorderOptions {
+export interface RefusalControllerParts {
   readonly node: string;
-  readonly ledger: RefusalLedger;
-  readonly gateway: Gateway;
-  /** Null while there is no cluster row to record it on. */
-  readonly clusterName: () => string | null;
-  /** The log would not take them at all. */
-  readonly onLost: (why: string) => void;
+  readonly refusals: RefusalLedger;
+  readonly gateway: Pick<Gateway, "settle">;
+  /** Never the same twice, also across restarts. */
+  readonly drawId: () => string;
+  readonly log: Log;
 }
 
-/** Starts recording; the function returned ends it, leaving what is still counted. */
-export function startRefusalRecorder(o: RefusalRecorderOptions): () => void {
-  let busy = false;
-  const record = async (submission: Submission, refusals: readonly Refusal[]): Promise<void> => {
-    const answer = await o.gateway.settle(submission, settleMs);
-    busy = false;
-    if (answer.ok) return;
-    if (answer.rejection.reason === "invalid") o.onLost(answer.rejection.message);
-    else o.ledger.putBack(refusals);
-  };
-  const timer = setInterval(() => {
-    const cluster = o.clusterName();
-    if (busy || cluster === null) return;
-    const refusals = o.ledger.drain();
-    if (refusals.length === 0) return;
-    busy = true;
-    const submission = {
-      command: { type: "RecordRefusals", id: cluster, refusals },
-      actor: { name: o.node, role: "member" },
-      request: { client: `member:${o.node}`, id: `refusals-${randomUUID()}` },
-    } as const;
-    void record(submission, refusals);
-  }, recordMs);
-  return () => clearInterval(timer);
+export const refusalController = (p: RefusalControllerParts): NodeController => ({
+  name: "refusals",
+  watches: [],
+  runsOn: "member",
+  gapMs: recordMs,
+  start: ({ world, wake, wakeIn }) => ({
+    stop: p.refusals.onCounted(() => wakeIn(collectMs)),
+    reconcile: async () => {
+      const cluster = theCluster(world);
+      if (cluster === undefined) wake();
+      else await record(p, cluster.id);
+      return [];
+    },
+  }),
+});
+
+async function record({ node, refusals: ledger, gateway, drawId, log }: RefusalControllerParts, cluster: string): Promise<void> {
+  const refusals = ledger.drain();
+  if (refusals.length === 0) return;
+  const command = RecordRefusals.of(cluster, { refusals });
+  const request = { client: `member:${node}`, id: `refusals-${drawId()}` };
+  const answer = await gateway.settle({ command, actor: { name: node, role: "member" }, request }, settleMs);
+  if (answer.ok) return;
+  if (answer.rejection.reason === "invalid") log.error("refusals-lost", { why: answer.rejection.message });
+  else ledger.putBack(refusals);
 }

@@ -1,4 +1,5 @@
-/** Everything that runs beside a member while it takes part: the way to the leader, the rounds, and the leader's duties. */
+/** Everything that runs beside a member while it takes part: the way to the leader, the rounds, and the controllers. */
+import { randomUUID } from "node:crypto";
 import { registry } from "@aether/core/registry";
 import { systemClock } from "@aether/raft/driver/system-clock";
 import type { EventStore } from "@aether/store/types";
@@ -6,17 +7,15 @@ import type { BackupDeps } from "../backup/operations.ts";
 import { makePeerRepositories } from "../backup/peer-repository.ts";
 import { makeChangingBackups, type ChangingBackups } from "../backup/changing-service.ts";
 import { moveRepository } from "../backup/move-repository.ts";
-import { repositoryFolder, startBackups } from "../backup/service.ts";
+import { repositoryFolder, openBackups } from "../backup/service.ts";
 import type { PeerTransport } from "../transport/peer-transport.ts";
 import { clientTls } from "../identity/tls.ts";
-import { startFleet } from "../fleet/service.ts";
 import { handOver } from "../controllers/handover.ts";
-import { startControllers } from "../controllers/list.ts";
+import { startControllers, type ControllerPorts } from "../controllers/list.ts";
 import type { Runner } from "../runner/runner.ts";
 import { startOwnAddress } from "../controllers/own-address.ts";
 import { sign } from "../identity/signing.ts";
 import { startPeerRounds } from "../controllers/peer-rounds.ts";
-import { startRefusalRecorder } from "../controllers/refusal-recorder.ts";
 import type { RunningMember } from "../member/member.ts";
 import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";
 import { makeGateway, type Gateway } from "../gateway/gateway.ts";
@@ -24,7 +23,7 @@ import { makeLeaderLink } from "../gateway/leader-link.ts";
 import type { StreamDeps } from "../gateway/stream-session.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import { exitCodes } from "../process/exit-codes.ts";
-import { clusterRow, nodeRows } from "../member/rows.ts";
+import { nodeRows } from "../member/rows.ts";
 import { leaderOf } from "./own-status.ts";
 import { version } from "../process/version.ts";
 
@@ -49,17 +48,8 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   const gateway = makeGateway({ store, link, now: () => performance.now(), random: Math.random });
   let heard: readonly PeerStatus[] = [];
   const stopRounds = roundsOf(d, member, (statuses) => (heard = statuses));
-  const stopRecorder = startRefusalRecorder({
-    node: node.name,
-    ledger: d.refusals,
-    gateway,
-    clusterName: () => (clusterRow(store.world) === undefined ? null : cluster.name),
-    onLost: (why) => d.log.error("refusals-lost", { why }),
-  });
-  const controllers = controllersOf(d, member, () => heard);
   const backups = backupsOf(d, store, gateway);
-  const { configuration, settings, dialAt, log } = d;
-  const stopFleet = startFleet({ configuration, settings, store, gateway, dialAt, log });
+  const controllers = controllersOf(d, member, { gateway, backups, heard: () => heard });
   const unfollowAddresses = followAddresses(d, member, gateway);
   const unfollow = followConfiguration(d, store, backups);
   const leader = () => leaderOf(d, store);
@@ -70,9 +60,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     unfollow();
     unfollowAddresses();
     await controllers.stop();
-    await stopFleet();
     await backups.stop();
-    stopRecorder();
     stopRounds();
     link.close();
     await member.stop();
@@ -144,7 +132,7 @@ function backupsOf(d: Aetherd, store: EventStore, gateway: Gateway): ChangingBac
   const { cluster, node, dataDir } = d.configuration;
   const place = () => ({ settings: d.settings.settings.backup, dataDir, node: node.name });
   const start = () =>
-    startBackups({
+    openBackups({
       ...place(),
       cluster,
       token: d.settings.token,
@@ -196,9 +184,15 @@ function followConfiguration({ configuration, settings }: Aetherd, store: EventS
   };
 }
 
-function controllersOf(d: Aetherd, member: RunningMember<PeerTransport>, heard: () => readonly PeerStatus[]): Runner {
+function controllersOf(
+  d: Aetherd,
+  member: RunningMember<PeerTransport>,
+  ports: Pick<ControllerPorts, "gateway" | "backups" | "heard">,
+): Runner {
+  const { configuration, settings, dialAt } = d;
   const { cluster, node } = d.configuration;
   return startControllers({
+    ...ports,
     registry,
     cluster,
     node: node.name,
@@ -212,7 +206,14 @@ function controllersOf(d: Aetherd, member: RunningMember<PeerTransport>, heard: 
     log: d.log,
     timers: systemClock,
     heardAgoMs: (id) => member.transport.heardAgoMs(id),
-    heard,
+    refusals: d.refusals,
+    drawId: randomUUID,
+    cloud: {
+      // The providers are loaded only by a leader in a cloud.
+      connect: async (request) =>
+        (await import("../fleet/connect.ts")).connectCloud({ ...request, configuration, settings, dialAt }),
+      onChange: (changed) => settings.onChange(changed),
+    },
     own: () => d.releases.notes(),
     clock: d.clock,
   });

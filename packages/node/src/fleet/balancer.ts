@@ -1,14 +1,15 @@
 /** Keeps the nodes on duty behind the load balancer that `[cloud] load_balancer` names, and leaves its other members alone. */
 import { clusterLabels } from "@aether/cloud/labels";
 import type { InstanceId, LoadBalancers, ProviderName } from "@aether/cloud/provider";
+import { RecordTargets, WantTargets } from "@aether/core/fleet/commands";
 import { fleetOf, type Target, type Targets } from "@aether/core/fleet/state";
-import type { InstanceRow } from "@aether/core/instance/state";
+import { instances } from "@aether/core/instance/state";
 import type { Command } from "@aether/core/kernel/command";
 import type { World } from "@aether/core/kernel/world";
-import type { NodeRow } from "@aether/core/node/state";
+import { membersOnDuty } from "@aether/core/node/state";
 import type { Answer } from "@aether/store/types";
-import { ask, later, nothing, said, troubleOf, type Outcome } from "./calls.ts";
-import type { Chore } from "./hand.ts";
+import { ask, later, nothing, said, conditionOf, type Outcome } from "./calls.ts";
+import type { PeriodicTask } from "./executor.ts";
 
 export interface BalancerParts {
   readonly cluster: string;
@@ -26,10 +27,11 @@ export interface BalancerParts {
 /** Between two looks whether somebody has changed the balancer. */
 export const lookEveryMs = 60_000;
 
-export function makeBalancer(p: BalancerParts): Chore {
+export function makeBalancer(p: BalancerParts): PeriodicTask {
   let nextLook = 0;
   return {
     name: "load balancer",
+    nextAt: () => nextLook,
     due: () => {
       const desired = desiredTargets(p.world);
       const known = fleetOf(p.world).targets;
@@ -48,12 +50,11 @@ export function makeBalancer(p: BalancerParts): Chore {
 
 /** By node. */
 function desiredTargets(world: World): readonly Target[] {
-  const targets = [...world.all<NodeRow>("node")].flatMap(({ id: node, row }) => {
-    const machine = world.get<InstanceRow>("instance", node)?.row;
-    const isServing = row.duty === "on-duty" && machine?.state === "enrolled" && machine.id !== null;
+  return membersOnDuty(world).flatMap(({ name: node }) => {
+    const machine = world.get(instances, node)?.row;
+    const isServing = machine?.state === "enrolled" && machine.id !== null;
     return isServing ? [{ node, instance: machine.id }] : [];
   });
-  return targets.toSorted((a, b) => (a.node < b.node ? -1 : 1));
 }
 
 const isOpen = (known: Targets | null, balancer: string, desired: readonly Target[]): boolean =>
@@ -69,23 +70,23 @@ async function reconcile(p: BalancerParts, targets: readonly Target[], signal: A
     const message = `${provider} has no load balancers that could hold nodes: take load_balancer out of [cloud]`;
     return later({ area: "load_balancer", tag: "Unsupported", code: "", requestId: "", message });
   }
-  if (!(await p.submit({ type: "WantTargets", id: cluster, balancer, targets })).ok) return later(null);
+  if (!(await p.submit(WantTargets.of(cluster, { balancer, targets }))).ok) return later(null);
   const request = fleetOf(p.world).targets?.index ?? 0;
-  const instances = targets.map(({ instance }) => instance as InstanceId);
-  const asked = await ask(loadBalancers.reconcile(balancer, clusterLabels(cluster), instances), signal);
-  if (!asked.ok) return later(troubleOf(asked.error, "load_balancer"));
+  const ids = targets.map(({ instance }) => instance as InstanceId);
+  const asked = await ask(loadBalancers.reconcile(balancer, clusterLabels(cluster), ids), signal);
+  if (!asked.ok) return later(conditionOf(asked.error, "load_balancer"));
   const { added, removed } = asked.value;
-  return said({ type: "RecordTargets", id: cluster, request, added, removed });
+  return said(RecordTargets.of(cluster, { request, added, removed }));
 }
 
 /** Reads only, unless one of ours is missing or one that was ours is still in. */
 async function look(p: BalancerParts, desired: readonly Target[], signal: AbortSignal): Promise<Outcome> {
   if (p.loadBalancers === undefined) return nothing;
   const asked = await ask(p.loadBalancers.targets(p.balancer), signal);
-  if (!asked.ok) return later(troubleOf(asked.error, "load_balancer"));
+  if (!asked.ok) return later(conditionOf(asked.error, "load_balancer"));
   const there = new Set<string>(asked.value.filter(({ health }) => health !== "draining").map(({ instance }) => instance));
   const wanted = new Set(desired.map(({ instance }) => instance));
-  const ours = [...p.world.all<InstanceRow>("instance")].flatMap(({ row }) => (row.id === null ? [] : [row.id]));
-  const isAsWanted = [...wanted].every((id) => there.has(id)) && ours.every((id) => wanted.has(id) || !there.has(id));
+  const ours = [...there].filter((id) => p.world.countBy(instances, "vendorId", id) > 0);
+  const isAsWanted = [...wanted].every((id) => there.has(id)) && ours.every((id) => wanted.has(id));
   return isAsWanted ? nothing : reconcile(p, desired, signal);
 }

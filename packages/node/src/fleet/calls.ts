@@ -1,8 +1,9 @@
 /** What each call to the vendor, or to a machine, comes to: a receipt for the log, something seen, or another try. No call decides anything. */
 import type { Area } from "@aether/core/fleet/events";
-import type { Call, Sight } from "@aether/core/fleet/plan";
+import type { Call, Observation } from "@aether/core/fleet/plan";
 import { hasOtherPlace, type Places } from "@aether/core/fleet/place";
-import type { InstanceRow } from "@aether/core/instance/state";
+import { RecordGone, RecordInstance, RecordStopped, RefuseInstance } from "@aether/core/instance/commands";
+import { instances } from "@aether/core/instance/state";
 import type { World } from "@aether/core/kernel/world";
 import type { Command } from "@aether/core/kernel/command";
 import type { CloudError, CloudProvider, Instance, InstanceId } from "@aether/cloud/provider";
@@ -11,7 +12,7 @@ import { isSuccess } from "effect/Result";
 import type { Joins } from "../enrolment/joins.ts";
 import { EnrolmentFailed, type Enrol } from "../enrolment/provisioner.ts";
 
-export interface TroubleText {
+export interface ConditionText {
   readonly area: Area;
   readonly tag: string;
   readonly code: string;
@@ -22,11 +23,11 @@ export interface TroubleText {
 export interface Outcome {
   /** Issued in their order. */
   readonly receipts: readonly Command[];
-  readonly sight: Pick<Sight, "instance" | "state" | "address" | "isAwake"> | null;
+  readonly observation: Pick<Observation, "instance" | "state" | "address" | "isAwake"> | null;
   /** The call did not come to its end: it is made again after a while. */
   readonly again: boolean;
   /** What an operator has to know; null when that is nothing. */
-  readonly trouble: TroubleText | null;
+  readonly condition: ConditionText | null;
 }
 
 export interface CallParts {
@@ -46,7 +47,7 @@ export interface CallParts {
 export const placesBeside =
   (world: World, places: Places): CallParts["hasOtherPlace"] =>
   (call) =>
-    hasOtherPlace(places, world.get<InstanceRow>("instance", call.node)?.row, call);
+    hasOtherPlace(places, world.get(instances, call.node)?.row, call);
 
 type Known = Exclude<Call, { readonly call: "ensure" }>;
 
@@ -72,16 +73,15 @@ export async function makeCall(p: CallParts, call: Call, signal: AbortSignal): P
 
 const remove = async (p: CallParts, call: Known, signal: AbortSignal): Promise<Outcome> =>
   onFailure(await ask(p.compute.delete(idOf(call)), signal), call, (end) =>
-    end === "deleted" ? said({ type: "RecordGone", ...about(call), how: "deleted" }) : sawNothing(call),
+    end === "deleted" ? said(RecordGone.of(call.node, { attempt: call.attempt, how: "deleted" })) : sawNothing(call),
   );
 
 const idOf = ({ instance }: Known): InstanceId => instance as InstanceId;
-const about = ({ node: id, attempt }: Call) => ({ id, attempt });
-export const nothing: Outcome = { receipts: [], sight: null, again: false, trouble: null };
+export const nothing: Outcome = { receipts: [], observation: null, again: false, condition: null };
 export const said = (...receipts: readonly Command[]): Outcome => ({ ...nothing, receipts });
-export const later = (trouble: TroubleText | null): Outcome => ({ ...nothing, again: true, trouble });
-const saw = ({ id, state, address }: Instance): Outcome => ({ ...nothing, sight: { instance: id, state, address } });
-const sawNothing = ({ instance }: Known): Outcome => ({ ...nothing, sight: { instance, state: "absent", address: "" } });
+export const later = (condition: ConditionText | null): Outcome => ({ ...nothing, again: true, condition });
+const saw = ({ id, state, address }: Instance): Outcome => ({ ...nothing, observation: { instance: id, state, address } });
+const sawNothing = ({ instance }: Known): Outcome => ({ ...nothing, observation: { instance, state: "absent", address: "" } });
 
 export type Asked<A> = { readonly ok: true; readonly value: A } | { readonly ok: false; readonly error: CloudError };
 
@@ -99,15 +99,15 @@ async function look(p: CallParts, call: Extract<Call, { call: "look" }>, signal:
   const { id: instance, state, address } = asked.value;
   if (!(await p.isAwake(p.dialAt(address)))) return saw(asked.value);
   const message = `node ${call.node} answers at ${address} and is not heard by the leader: its machine stays; its log tells why`;
-  const trouble = { area: "instances", tag: "Unheard", code: call.node, requestId: "", message } as const;
-  return { ...later(trouble), sight: { instance, state, address, isAwake: true } };
+  const condition = { area: "instances", tag: "Unheard", code: call.node, requestId: "", message } as const;
+  return { ...later(condition), observation: { instance, state, address, isAwake: true } };
 }
 
 function onFailure<A>(asked: Asked<A>, call: Known, onSuccess: (value: A) => Outcome): Outcome {
   if (asked.ok) return onSuccess(asked.value);
   const { error } = asked;
   if (error._tag === "NotFound") return error.eventual ? later(null) : sawNothing(call);
-  return later(troubleOf(error));
+  return later(conditionOf(error));
 }
 
 async function ensure(p: CallParts, call: Extract<Call, { call: "ensure" }>, signal: AbortSignal): Promise<Outcome> {
@@ -116,23 +116,24 @@ async function ensure(p: CallParts, call: Extract<Call, { call: "ensure" }>, sig
     const { id: instance } = asked.value.instance;
     return {
       ...saw(asked.value.instance),
-      receipts: [{ type: "RecordInstance", ...about(call), step: "accepted", instance }],
+      receipts: [RecordInstance.of(call.node, { attempt: call.attempt, step: "accepted", instance })],
     };
   }
   const { error } = asked;
   switch (judgeRefusal(error)) {
     case "refused":
       // Limits are often of one region's zone or of a family of sizes; which, no vendor tells in the same way.
-      return said({
-        type: "RefuseInstance",
-        ...about(call),
-        ...words(error),
-        ...(error._tag === "Quota" && p.hasOtherPlace(call) ? { elsewhere: true } : {}),
-      });
+      return said(
+        RefuseInstance.of(call.node, {
+          attempt: call.attempt,
+          ...words(error),
+          ...(error._tag === "Quota" && p.hasOtherPlace(call) ? { elsewhere: true } : {}),
+        }),
+      );
     case "used up":
-      return said({ type: "RecordGone", ...about(call), how: error.message.slice(0, textMax.how) });
+      return said(RecordGone.of(call.node, { attempt: call.attempt, how: error.message.slice(0, textMax.how) }));
     case "open":
-      return later(troubleOf(error));
+      return later(conditionOf(error));
   }
 }
 
@@ -167,14 +168,14 @@ async function stop(p: CallParts, call: Known, signal: AbortSignal): Promise<Out
   );
 }
 
-const receiptOfStop = (call: Call) => ({ receipts: [{ type: "RecordStopped", ...about(call) }] });
+const receiptOfStop = (call: Call) => ({ receipts: [RecordStopped.of(call.node, { attempt: call.attempt })] });
 
 async function enrolNode(p: CallParts, call: Extract<Call, { call: "enrol" }>, signal: AbortSignal): Promise<Outcome> {
   const { node, member, address, instance } = call;
   const identity = p.joins.identityOf({ node, member, advertise: address, seeds: p.seeds(node) });
   try {
     await p.enrol({ address: p.dialAt(address), joinFile: p.joins.joinFileOf(call), identity, withinMs: enrolTryMs, signal });
-    return said({ type: "RecordInstance", ...about(call), step: "enrolled", instance });
+    return said(RecordInstance.of(call.node, { attempt: call.attempt, step: "enrolled", instance }));
   } catch (error) {
     if (!(error instanceof EnrolmentFailed)) throw error;
     if (error.fault === "unreachable") return later(null);
@@ -184,7 +185,7 @@ async function enrolNode(p: CallParts, call: Extract<Call, { call: "enrol" }>, s
 }
 
 /** Null for what passes by itself. */
-export function troubleOf(error: CloudError, area: Area = "instances"): TroubleText | null {
+export function conditionOf(error: CloudError, area: Area = "instances"): ConditionText | null {
   if (error._tag === "Throttled" || error._tag === "Transient" || error._tag === "Deadline") return null;
   if (error._tag === "Conflict" && error.kind === "busy") return null;
   return { area: error._tag === "Auth" ? "credentials" : area, ...words(error) };

@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { killFaults, networkFaults, type Fault } from "@aether/cloud/testing/faults";
 import type { FaultPlan } from "@aether/cloud/testing/http-fake";
 import { describe, expect, it } from "vitest";
-import type { FleetHand } from "./hand.ts";
+import type { SteppedLeader } from "./testing/stepped-leader.ts";
 import type { FleetWorld } from "./testing/fleet-world.ts";
 import { nodesAt, settle, turn, vendors, worldOf } from "./testing/vendors.ts";
 
@@ -14,7 +14,7 @@ const step = fc.oneof(
   {
     weight: 2,
     arbitrary: fc.record({
-      k: fc.constantFrom("lose" as const, "cut" as const, "mend" as const),
+      k: fc.constantFrom("lose" as const, "cut" as const, "reconnect" as const),
       node: fc.constantFrom("n2", "n3", "n4"),
     }),
   },
@@ -22,27 +22,27 @@ const step = fc.oneof(
 );
 type Step = typeof step extends fc.Arbitrary<infer S> ? S : never;
 
-/** Two members' hands; a request may kill the process that makes it, and another one takes its place. */
+/** Two members' executors; a request may kill the process that makes it, and another one takes its place. */
 class Schedule {
   readonly world: FleetWorld;
   readonly #faults: (Fault | null)[];
-  readonly #hands: FleetHand[];
+  readonly #executors: SteppedLeader[];
   #knows = true;
   #dead = new Set<number>();
 
   constructor(world: FleetWorld, planned: readonly (Fault | null)[]) {
     this.world = world;
     this.#faults = [...planned];
-    this.#hands = [1, 2].map((id) => this.#start(id));
+    this.#executors = [1, 2].map((id) => this.#start(id));
   }
 
-  #start(id: number): FleetHand {
+  #start(id: number): SteppedLeader {
     const plan: FaultPlan = () => {
       const fault = this.#faults.shift() ?? undefined;
       if (fault?.kind === "kill-before" || fault?.kind === "kill-after") this.#dead.add(id);
       return fault;
     };
-    return this.world.hand(id, plan, () => this.#knows);
+    return this.world.executor(id, plan, () => this.#knows);
   }
 
   async take(one: Step): Promise<void> {
@@ -50,8 +50,8 @@ class Schedule {
     switch (one.k) {
       case "look":
         for (const id of [1, 2]) {
-          if (this.#dead.delete(id)) this.#hands[id - 1] = this.#start(id);
-          await this.#hands[id - 1]?.look();
+          if (this.#dead.delete(id)) this.#executors[id - 1] = this.#start(id);
+          await this.#executors[id - 1]?.look();
         }
         for (let turns = 0; turns < 12; turns += 1) await turn();
         world.live();
@@ -64,19 +64,19 @@ class Schedule {
         return world.vendor.destroy(one.node);
       case "cut":
         return void world.cutOff.add(one.node);
-      case "mend":
+      case "reconnect":
         return void world.cutOff.delete(one.node);
       case "scale":
         return void world.say({ type: "ScaleCluster", id: "conform", size: one.size });
     }
   }
 
-  /** All hands but the leader's have ended, and nothing bad happens any more. */
-  async end(): Promise<FleetHand> {
+  /** All executors but the leader's have ended, and nothing bad happens any more. */
+  async end(): Promise<SteppedLeader> {
     this.#faults.length = 0;
     this.#knows = true;
-    await Promise.all(this.#hands.map((hand) => hand.stop()));
-    return this.world.hand(this.world.leader);
+    await Promise.all(this.#executors.map((executor) => executor.stop()));
+    return this.world.executor(this.world.leader);
   }
 }
 
@@ -105,7 +105,7 @@ describe.each(vendors)(
             const wanted = world.nodes().map(({ name }) => name);
             if (!helpless) expect(living).toEqual(wanted);
             await last.stop();
-            await settle(world, world.hand(world.leader), 6);
+            await settle(world, world.executor(world.leader), 6);
             expect([nodesAt(vendor), vendor.made()]).toEqual([living, before]);
           }),
           { numRuns: 25, seed: 20_261_122 },

@@ -3,7 +3,8 @@
  * otherwise hands the submission to the leader, with the caller's identity asserted. Nobody is left without an answer.
  */
 import { reject, type Reason, type Rejection } from "@aether/core/kernel/command";
-import type { Index, NodeId } from "@aether/raft/types";
+import { systemClock } from "@aether/raft/driver/system-clock";
+import type { Clock, Index, NodeId } from "@aether/raft/types";
 import type { Answer, EventStore, Submission } from "@aether/store/types";
 
 /** The way to the leader, over this member's own stream connection. */
@@ -17,6 +18,8 @@ export interface GatewayOptions {
   readonly link: LeaderLink;
   /** Monotonic milliseconds. */
   readonly now: () => number;
+  /** Default: the event loop's. */
+  readonly timers?: Pick<Clock, "after">;
   /** Uniform in [0, 1), for the jitter between tries. */
   readonly random: () => number;
 }
@@ -39,6 +42,7 @@ const pauseMinMs = 20;
 const pauseMaxMs = 250;
 
 export function makeGateway(o: GatewayOptions): Gateway {
+  const { timers = systemClock } = o;
   const submit = (s: Submission, done: (a: Answer) => void): void => {
     const { role } = o.store;
     if (role.state === "leader") return o.store.submit(s, done);
@@ -47,9 +51,11 @@ export function makeGateway(o: GatewayOptions): Gateway {
   };
   const once = (s: Submission, deadlineMs: number): Promise<Answer> =>
     new Promise((resolve) => {
-      const timer = setTimeout(() => resolve({ ok: false, rejection: unanswered(s), leader: o.store.role.leader }), deadlineMs);
+      const cancel = timers.after(deadlineMs, () =>
+        resolve({ ok: false, rejection: unanswered(s), leader: o.store.role.leader }),
+      );
       submit(s, (a) => {
-        clearTimeout(timer);
+        cancel();
         resolve(a);
       });
     });
@@ -63,7 +69,7 @@ export function makeGateway(o: GatewayOptions): Gateway {
         if (answer.ok || !worthAnotherTry(answer.rejection.reason, s)) return answer;
         const wait = pause * (0.5 + o.random());
         if (o.now() + wait >= until) return { ...answer, rejection: outOfTime(s, answer.rejection, deadlineMs) };
-        await new Promise((resume) => setTimeout(resume, wait));
+        await new Promise<void>((resume) => timers.after(wait, resume));
         pause = Math.min(pauseMaxMs, pause * 2);
       }
     },

@@ -19,6 +19,8 @@ export interface RefusalLedger {
   drain(): readonly Refusal[];
   /** Counts again what could not be recorded. */
   putBack(refusals: readonly Refusal[]): void;
+  /** Calls back after `note` and `putBack`. Returns the unsubscriber. */
+  onCounted(counted: () => void): () => void;
   /** Since start, including what was recorded. */
   readonly total: number;
 }
@@ -32,12 +34,14 @@ export const overflow = { what: "several: too many kinds to tell apart", identit
 export function makeRefusalLedger(): RefusalLedger {
   let kinds = new Map<string, Refusal>();
   let total = 0;
+  const listeners = new Set<() => void>();
   const add = (refusal: Refusal): void => {
     const wanted = `${refusal.what}\n${refusal.identity}\n${refusal.address}`;
     const known = kinds.has(wanted) || kinds.size < kindsMax;
     const row = known ? refusal : { ...overflow, count: refusal.count };
     const key = known ? wanted : overflow.what;
     kinds.set(key, { ...row, count: row.count + (kinds.get(key)?.count ?? 0) });
+    for (const listener of listeners) listener();
   };
   return {
     note: (what, identity, address) => {
@@ -50,6 +54,10 @@ export function makeRefusalLedger(): RefusalLedger {
       return all;
     },
     putBack: (refusals) => refusals.forEach(add),
+    onCounted: (counted) => {
+      listeners.add(counted);
+      return () => listeners.delete(counted);
+    },
     get total() {
       return total;
     },

@@ -82,6 +82,11 @@ export class History {
     return true;
   }
 
+  /** The committed events of one type. */
+  eventsOf(type: string): readonly DomainEvent[] {
+    return this.entries.flatMap(({ events }) => events.filter((event) => event.type === type));
+  }
+
   /** Leader completeness: whoever leads `term` holds all that was committed in terms before, also if it hears late that it leads. */
   leaderHolds(id: NodeId, term: number, last: Index): void {
     let newest = this.top;

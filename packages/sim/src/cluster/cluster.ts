@@ -24,6 +24,7 @@ import type { Plan } from "../plan.ts";
 import { makeStream, type Stream } from "../world/stream.ts";
 import { type Process, World } from "../world/world.ts";
 import { diskEnds } from "../world/names.ts";
+import { SimCloud } from "./cloud.ts";
 import { rulesOf, withIndexedSettings } from "./rules.ts";
 import { type Image, type Running, SimNode } from "./node.ts";
 
@@ -31,6 +32,7 @@ export class Cluster {
   readonly world = new World();
   readonly plan: Plan;
   readonly history = new History();
+  readonly cloud: SimCloud = new SimCloud(this);
   readonly network: Network;
   readonly nodes: SimNode[] = [];
   readonly rules: Registry;

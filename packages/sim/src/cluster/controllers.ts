@@ -1,7 +1,9 @@
 /** Starts the daemon's list of controllers on a simulated node. */
 import type { LeaderDutiesOptions } from "@aether/node/controllers/leader-duties";
+import { makeRefusalLedger, type RefusalLedger } from "@aether/node/gateway/refusals";
 import { makeLog } from "@aether/node/process/log";
 import { clusterId, clusterName } from "../world/names.ts";
+import { backupPort } from "./backup-port.ts";
 import type { Running } from "./node.ts";
 import type { StartParts } from "./start.ts";
 
@@ -10,7 +12,9 @@ export function startControllers(parts: StartParts, running: Running): void {
   const { world } = cluster;
   const { store, driver, endpoint } = running;
   const line = (text: string): void => {
-    if (text.includes(" membership ")) world.tell(node.name, text.slice(text.indexOf(" membership ") + 1));
+    const told = /^\S+ \w+ ((?:membership |fleet|backup).*)/.exec(text)?.[1];
+    if (told !== undefined) world.tell(node.name, told);
+    if (told?.startsWith("fleet-failed") === true) cluster.failed(new Error(told));
   };
   const options: LeaderDutiesOptions = {
     cluster: { id: clusterId, name: clusterName },
@@ -35,8 +39,27 @@ export function startControllers(parts: StartParts, running: Running): void {
     ...options,
     registry: node.build.registry,
     timers: clock,
+    gateway: running.gateway,
+    cloud: cluster.cloud.portOf(parts.process),
+    backups: backupPort(parts, running, options.log),
+    refusals: refuseStrangers(parts),
+    drawId: () => String(cluster.stream("request ids").below(2 ** 32)),
     onError: (error) => cluster.failed(error),
   });
+}
+
+/** Counts refusals until the faults end. */
+function refuseStrangers({ cluster, node, process }: StartParts): RefusalLedger {
+  const { world, plan } = cluster;
+  const [identity, ledger] = [`viewer:stranger-${cluster.counts.starts}`, makeRefusalLedger()];
+  node.refused = { identity, ledger };
+  const refuse = (): void => {
+    if (plan.refusalsPerS === 0 || world.now >= cluster.faultsEndAt) return;
+    ledger.note("PUT /v1/settings", identity, "");
+    world.after(cluster.stream("refusals").around(1_000 / plan.refusalsPerS), process, "refusal", refuse);
+  };
+  refuse();
+  return ledger;
 }
 
 /** Releases before 0.3.0 have no runner: their daemon polls the leader's duties. */

@@ -39,8 +39,10 @@ export function joinCluster(cluster: Cluster, node: SimNode, done: () => void): 
     const place = node.build.findPlace(node.name, statuses);
     // The answer to the question before may have come while the peer statuses did: a node with a number asks for no other.
     if (node.member !== null) return again();
-    if (place.v === "out") node.leave();
-    else if (place.v !== "wait" && !formatting && others.length > 0)
+    const { inCloud } = cluster.plan;
+    const isForgotten = inCloud && cluster.history.eventsOf("NodeForgotten").some(({ id }) => id === node.name);
+    if (place.v === "out" || isForgotten) node.leave();
+    else if (place.v !== "wait" && (!inCloud || cluster.cloud.runsDaemon(node.name)) && !formatting && others.length > 0)
       request(chance.pick(others), place, peerAddressesOf(statuses));
     world.after(place.v === "wait" ? askMs * (0.5 + chance.next()) : commandMs, null, "ask again", again);
   };
@@ -102,7 +104,14 @@ export function insist(cluster: Cluster, command: Command, done: () => void = ()
 /** What makes the first members one cluster. */
 export function initialise(cluster: Cluster, id: string, done: () => void): void {
   const members = cluster.nodes.map(({ name, member }) => ({ name, member, address: addressOf(name) }));
-  const fields = { clusterId: id, size: members.length, provider: "local", configuration: {}, members };
-  const ready = (): void => insist(cluster, { type: "MarkClusterReady", id: clusterName }, done);
-  insist(cluster, { type: "InitialiseCluster", id: clusterName, ...fields }, ready);
+  const { inCloud } = cluster.plan;
+  const fields = { clusterId: id, size: members.length, provider: inCloud ? "hetzner" : "local", configuration: {}, members };
+  const adoptions = inCloud ? members.map(({ name }) => cluster.cloud.bootstrap(name)) : [];
+  const inTurn = ([first, ...rest]: readonly Command[]): void =>
+    first === undefined ? done() : insist(cluster, first, () => inTurn(rest));
+  inTurn([
+    { type: "InitialiseCluster", id: clusterName, ...fields },
+    ...adoptions,
+    { type: "MarkClusterReady", id: clusterName },
+  ]);
 }

@@ -3,6 +3,7 @@ import type { Watermark, Watermarks } from "@aether/node/member/watermarks";
 import type { Gateway } from "@aether/node/gateway/gateway";
 import type { PeerStatus } from "@aether/node/member/peer-status";
 import type { PeerAddress } from "@aether/node/member/peer-addresses";
+import type { RefusalLedger } from "@aether/node/gateway/refusals";
 import type { Driver } from "@aether/raft/driver/driver";
 import type { EntryId, LogStorage, NodeId, OpenVerdict } from "@aether/raft/types";
 import { decodeHard, hardKey } from "@aether/store/log/keys";
@@ -13,6 +14,7 @@ import { Disk } from "../disk/disk.ts";
 import type { Endpoint } from "../net/endpoint.ts";
 import { type ClockFaults, makeProcessClock } from "../world/process-clock.ts";
 import { Process } from "../world/world.ts";
+import type { ServedBackups } from "./backup-port.ts";
 import type { Cluster } from "./cluster.ts";
 import { clusterId } from "../world/names.ts";
 import { startOn } from "./start.ts";
@@ -54,6 +56,9 @@ export class SimNode {
   process: Process | null = null;
   opened: Opened | null = null;
   running: Running | null = null;
+  backups: ServedBackups | null = null;
+  /** Whom its process turns away: another identity in each process. */
+  refused: { readonly identity: string; readonly ledger: RefusalLedger } | null = null;
   /** What the process knows of others' disks. */
   watermarks: Watermarks | null = null;
   /** What the others said in the newest round of its process. */
@@ -246,6 +251,8 @@ export class SimNode {
     this.process = null;
     this.opened = null;
     this.running = null;
+    this.backups = null;
+    this.refused = null;
     this.watermarks = null;
     this.#device = null;
   }

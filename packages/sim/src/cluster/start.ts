@@ -87,7 +87,7 @@ export async function startOn(parts: StartParts): Promise<void> {
   store.attach(driver);
   const link = leaderLink(cluster, node, process);
   const random = (): number => cluster.stream(`gateway/${node.name}`).next();
-  const gateway = node.build.makeGateway({ store, link, now: () => clock.now(), random });
+  const gateway = node.build.makeGateway({ store, link, now: () => clock.now(), random, timers: clock });
   const running = { ...opened, driver, endpoint, gateway };
   node.running = running;
   world.tell(node.name, `runs as member ${member}, log ${view.first()}..${view.last().index}, applied ${store.applied}`);

@@ -18,6 +18,10 @@ export class FolderDisk {
     for (const folder of this.#folders.values()) folder.crash(stream);
   }
 
+  clear(): void {
+    this.#folders.clear();
+  }
+
   clone(): FolderDisk {
     return new FolderDisk(new Map([...this.#folders].map(([path, folder]) => [path, folder.clone()])));
   }

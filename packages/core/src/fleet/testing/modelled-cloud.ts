@@ -8,7 +8,7 @@ import type { InstanceRow } from "../../instance/state.ts";
 import type { NodeRow } from "../../node/state.ts";
 import { registry } from "../../registry.ts";
 import { clusterId, firstMembers, memberOf, operator } from "../../testing/rules-bench.ts";
-import type { Act, Call, FleetSettings, Sight } from "../plan.ts";
+import type { Act, Call, FleetSettings, Observation } from "../plan.ts";
 
 export interface Machine {
   readonly id: string;
@@ -27,7 +27,7 @@ export type Mishap = "none" | "before" | "after" | "Capacity" | "Quota";
 export class ModelledCloud {
   readonly world: PlainWorld = makePlainWorld(registry);
   readonly machines: Machine[] = [];
-  seen = new Map<string, Sight>();
+  seen = new Map<string, Observation>();
   now = 1_000_000;
   leadingSince = 1_000_000;
   /** How long reads do not show what was made. */
@@ -116,7 +116,7 @@ export class ModelledCloud {
     return machine;
   }
 
-  /** What the vendor does, and the receipt that the hand would write. */
+  /** What the vendor does, and the receipt that the executor would write. */
   #call(call: Call, mishap: Mishap): Command | null {
     const { node, attempt } = call;
     const row = this.rowOf(node);
@@ -136,7 +136,7 @@ export class ModelledCloud {
     switch (call.call) {
       case "look":
         this.seen.set(node, {
-          ...this.#sight(call.instance, machine.state === "running" ? "running" : "stopped", null),
+          ...this.#observation(call.instance, machine.state === "running" ? "running" : "stopped", null),
           isAwake: call.dial === true && this.awake.has(node),
         });
         return null;
@@ -167,11 +167,11 @@ export class ModelledCloud {
   #sawNothing(call: Exclude<Call, { readonly call: "ensure" }>): null {
     const before = this.seen.get(call.node);
     const isSame = before?.instance === call.instance && before.absentSince !== null;
-    this.seen.set(call.node, this.#sight(call.instance, "absent", isSame ? before.absentSince : this.now));
+    this.seen.set(call.node, this.#observation(call.instance, "absent", isSame ? before.absentSince : this.now));
     return null;
   }
 
-  #sight(instance: string, state: Sight["state"], absentSince: number | null): Sight {
+  #observation(instance: string, state: Observation["state"], absentSince: number | null): Observation {
     return { instance, state, address: "10.0.0.1:7400", at: this.now, absentSince };
   }
 }

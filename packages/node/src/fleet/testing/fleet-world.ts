@@ -1,5 +1,5 @@
 /**
- * A cluster of three in a cloud's fake, its rows decided by the real rules, and leaders' hands over it: any of them may be deposed without
+ * A cluster of three in a cloud's fake, its rows decided by the real rules, and leaders' executors over it: any of them may be deposed without
  * knowing it, killed between two requests, or cut off, as `steps` of a test say.
  */
 import { clusterLabels, labelKeys } from "@aether/cloud/labels";
@@ -20,7 +20,8 @@ import { makeLog, type Log } from "../../process/log.ts";
 import type { Joins } from "../../enrolment/joins.ts";
 import { EnrolmentFailed, type Enrol } from "../../enrolment/provisioner.ts";
 import { ask, makeCall, placesBeside } from "../calls.ts";
-import { FleetHand, type Chore } from "../hand.ts";
+import type { Cloud, PeriodicTask } from "../executor.ts";
+import { SteppedLeader } from "./stepped-leader.ts";
 
 /** What a vendor's fake shows of itself. */
 export interface Vendor {
@@ -114,8 +115,8 @@ export class FleetWorld {
     return { ok: false, rejection: reject("no_leader", "deposed", "wait"), leader: this.leader };
   }
 
-  /** The hand of member `id`, in a process of its own. `knows`: whether it has heard of its own deposition. */
-  hand(id: number, plan?: FaultPlan, knows: () => boolean = () => true, client = this.vendor.client(plan)): FleetHand {
+  /** The executor of member `id`, in a process of its own. `knows`: whether it has heard of its own deposition. */
+  executor(id: number, plan?: FaultPlan, knows: () => boolean = () => true, client = this.vendor.client(plan)): SteppedLeader {
     const { vendor, joins, world } = this;
     const { compute } = client;
     let lastTerm = this.term;
@@ -123,36 +124,29 @@ export class FleetWorld {
       if (this.leader === id) lastTerm = this.term;
       return this.leader === id || (!knows() && lastTerm > 0);
     };
-    const store = { world, role: { state: "leader" as const, term: 1, leader: id } };
-    Object.defineProperty(store, "role", {
-      get: () => ({ state: believes() ? "leader" : "follower", term: lastTerm, leader: this.leader }),
-    });
     const dialAt = (address: string): string => address;
     const hasOtherPlace = placesBeside(world, this.settings);
     const isAwake = (): Promise<boolean> => Promise.resolve(this.isAwake);
     const parts = { compute, joins, enrol: this.#enrol, seeds: () => [], dialAt, hasOtherPlace, isAwake };
-    return new FleetHand({
-      cluster,
-      store,
+    const cloud: Cloud = {
       settings: this.settings,
-      specOf: joins.specOf,
-      digestOf: specDigest,
+      specDigest: (who) => specDigest(joins.specOf(who)),
       call: (call, signal) => makeCall(parts, call, signal),
-      chores: this.chores(client, id),
-      submit: (command) => Promise.resolve(this.submit(command, id)),
-      caughtUp: () => {
-        this.onCaughtUp();
-        return Promise.resolve(this.leader === id);
-      },
-      log: this.#log,
-      now: vendor.clock.now,
-    });
+      tasks: this.tasks(client, id),
+    };
+    const submit = (command: Command) => Promise.resolve(this.submit(command, id));
+    const caughtUp = (): Promise<boolean> => {
+      this.onCaughtUp();
+      return Promise.resolve(this.leader === id);
+    };
+    const termLed = () => (believes() ? lastTerm : null);
+    return new SteppedLeader({ cluster, world, cloud, submit, caughtUp, log: this.#log, now: vendor.clock.now }, termLed);
   }
 
   /** Between a plan and its calls: what others have written meanwhile is applied here. */
   onCaughtUp: () => void = () => undefined;
   /** What the leader does beside the machines; none unless a test says so. */
-  chores: (client: CloudProvider, id: number) => readonly Chore[] = () => [];
+  tasks: (client: CloudProvider, id: number) => readonly PeriodicTask[] = () => [];
 
   rowOf(node: string): InstanceRow | undefined {
     return this.world.get<InstanceRow>("instance", node)?.row;

@@ -7,7 +7,7 @@ import { makeHetznerWorld } from "@aether/cloud/testing/hetzner/world";
 import { make as redact } from "effect/Redacted";
 import { expect } from "vitest";
 import { makeJoins, type Joins } from "../../enrolment/joins.ts";
-import type { FleetHand } from "../hand.ts";
+import type { SteppedLeader } from "./stepped-leader.ts";
 import { joinsGiven, FleetWorld, type Vendor } from "./fleet-world.ts";
 
 const bare = { publicIp: true, networks: [], firewalls: [], sshKeys: [] };
@@ -118,10 +118,10 @@ export async function worldOf(vendor: Vendor, zones: readonly string[], sizes = 
 export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** One leader that nothing happens to, for so many looks. */
-export async function settle(world: FleetWorld, hand: FleetHand, looks = 80): Promise<void> {
+export async function settle(world: FleetWorld, executor: SteppedLeader, looks = 80): Promise<void> {
   for (let at = 0; at < looks; at += 1) {
-    await hand.look();
-    await hand.idle();
+    await executor.look();
+    await executor.idle();
     world.live();
     expect(world.wrongs()).toEqual([]);
     world.vendor.clock.advance(16_000);

@@ -3,6 +3,7 @@
  * holds it and records the receipt. Otherwise it mirrors the leader's. What a deposed leader had begun, the next one finds asked for in
  * the rows and does; what it had written already is found by the repository's head.
  */
+import { FailBackup, RecordBackup, RequestBackup } from "@aether/core/backup-job/commands";
 import { backupsOf, type BackupReceipt, type BackupRequest } from "@aether/core/backup-job/state";
 import { theCluster } from "@aether/core/cluster/state";
 import type { BackupSettings } from "@aether/core/config/backup-settings";
@@ -27,7 +28,7 @@ export interface CommitWriter {
   close(): void;
 }
 
-export interface KeeperOptions {
+export interface BackupControllerOptions {
   readonly cluster: { readonly id: string; readonly name: string };
   readonly settings: Pick<BackupSettings, "enabled" | "intervalMs" | "debounceMs">;
   readonly store: Pick<EventStore, "world" | "role" | "applied" | "membership" | "onApplied">;
@@ -62,6 +63,10 @@ const idleLooksMs = [250, 5_000] as const;
 /** How long a new leader looks for the newest commit that was recorded. */
 export const settlingMs = 60_000;
 const settleLookMs = 250;
+/** Least time until a pass that this controller asks for, while no backup is requested. */
+const passMs = 200;
+/** Between two checks whether a staged restore has been abandoned. */
+const restoreCheckMs = 1_000;
 
 interface Leading {
   /** In another one somebody else may have led, and recorded backups, between two looks. */
@@ -77,10 +82,10 @@ interface Leading {
 
 type Facts = Omit<BackupReceipt, "index" | "at" | "holders" | "note">;
 
-export class BackupKeeper {
+export class BackupController {
   /** Set when nothing more may be begun. */
   stopped = false;
-  readonly #o: KeeperOptions;
+  readonly #o: BackupControllerOptions;
   readonly #failed = new BackOff(...failedMs);
   readonly #mirrorFailed = new BackOff(...mirrorFailedMs);
   #leading: Leading | null = null;
@@ -94,8 +99,9 @@ export class BackupKeeper {
   /** How far apart the looks at this leader are, for what the rows say is asked for and recorded. */
   #looks = { at: "", ms: 0 };
   #said = "";
+  #wakeIn: (ms: number) => void = () => undefined;
 
-  constructor(o: KeeperOptions) {
+  constructor(o: BackupControllerOptions) {
     this.#o = o;
   }
 
@@ -114,12 +120,34 @@ export class BackupKeeper {
     return role.state === "leader" && role.term === term;
   }
 
-  /** Does at most one thing that is due. Never rejects for what a disk or another member does. */
-  async look(): Promise<void> {
+  /** Does at most one thing that is due, and asks for the next pass. Never rejects for what a disk or another member does. */
+  async look(wakeIn = this.#wakeIn): Promise<void> {
+    this.#wakeIn = wakeIn;
     if (this.stopped || theCluster(this.#o.store.world) === undefined) return;
     const { state, term } = this.#o.store.role;
     if (state !== "leader" || this.#leading?.term !== term) await this.#endLeading();
-    return state === "leader" ? this.#lead() : this.#follow();
+    await (state === "leader" ? this.#lead() : this.#follow());
+    const at = this.#leading === null ? this.#nextFollowAt() : this.#nextLeadAt(this.#leading);
+    wakeIn(Math.max(this.busy ? looksMs[0] : passMs, at - this.#o.now()));
+  }
+
+  #nextLeadAt({ settled, writer, schedule }: Leading): number {
+    const { store, now, wallClock } = this.#o;
+    const { open, failed } = backupsOf(store.world);
+    if (restoreUnderWay(store.world, wallClock())) return now() + restoreCheckMs;
+    if (!settled || open !== null) return this.#failed.until;
+    if (!this.#isAutomatic()) return Infinity;
+    return failed !== null || writer === null ? this.#failed.until : Math.max(this.#failed.until, schedule.nextAt);
+  }
+
+  #nextFollowAt(): number {
+    const { open, last } = backupsOf(this.#o.store.world);
+    const isCurrent = open === null && (last === null || last.commit === this.#head);
+    return isCurrent ? Infinity : Math.max(this.#nextMirror, this.#mirrorFailed.until);
+  }
+
+  #isAutomatic(): boolean {
+    return this.#o.settings.enabled && theCluster(this.#o.store.world)?.row.state === "ready";
   }
 
   async stop(): Promise<void> {
@@ -139,20 +167,19 @@ export class BackupKeeper {
 
   async #lead(): Promise<void> {
     const leading = (this.#leading ??= this.#begin());
-    const { settings, store, submit, now } = this.#o;
+    const { store, submit, now } = this.#o;
     const row = backupsOf(store.world);
     const waits = !this.#failed.over(now()) && (row.open === null || row.open.index <= this.#tried);
     if (waits || restoreUnderWay(store.world, this.#o.wallClock())) return;
     this.#tried = row.open?.index ?? this.#tried;
     try {
       if (!leading.settled && !(await this.#settle(leading))) return;
-      const byItself = settings.enabled && theCluster(store.world)?.row.state === "ready";
-      if (row.open === null && !byItself) return;
+      if (row.open === null && !this.#isAutomatic()) return;
       leading.writer ??= await this.#o.home.exclusive(() => this.#o.openWriter());
       if (row.open !== null) return await this.#backUp(leading, leading.writer, row.open);
       const due = leading.schedule.due(now(), leading.writer.dirty);
       const cause = row.failed === null ? due : causes.again;
-      if (cause !== null) await submit({ type: "RequestBackup", id: this.#o.cluster.name, cause });
+      if (cause !== null) await submit(RequestBackup.of(this.#o.cluster.name, { cause }));
     } catch (error) {
       await this.#fail(error);
     }
@@ -163,7 +190,9 @@ export class BackupKeeper {
     const schedule = new BackupSchedule(settings, now());
     const ours = `backup/${this.#o.cluster.name}`;
     const unsubscribe = store.onApplied((changed) => {
-      if (changed === null || changed.size > 1 || !changed.has(ours)) schedule.changed(now());
+      if (changed?.size === 1 && changed.has(ours)) return;
+      schedule.changed(now());
+      if (settings.enabled) this.#wakeIn(passMs);
     });
     return { term: store.role.term, since: now(), schedule, unsubscribe, writer: null, settled: false, note: "" };
   }
@@ -199,7 +228,7 @@ export class BackupKeeper {
     const facts = this.#written;
     const holders = await this.#awaitHolders(facts.commit);
     if (this.stopped || !this.#leads(leading)) return;
-    const answer = await submit({ type: "RecordBackup", id: cluster.name, ...facts, holders, note: leading.note });
+    const answer = await submit(RecordBackup.of(cluster.name, { ...facts, holders, note: leading.note }));
     if (!answer.ok) {
       if (answer.rejection.reason === "conflict") this.#written = null;
       return this.#o.log.warn("backup-unrecorded", { reason: answer.rejection.reason, message: answer.rejection.message });
@@ -244,7 +273,7 @@ export class BackupKeeper {
     this.#failed.failed(now());
     this.#head = undefined;
     log.warn("backup-failed", { why, hint });
-    await submit({ type: "FailBackup", id: cluster.name, why, hint });
+    await submit(FailBackup.of(cluster.name, { why, hint }));
   }
 
   /** Follows the leader's repository: closely while a backup is asked for, and until it has what was recorded. */

@@ -5,12 +5,18 @@ import { parseNodeFile, type NodeFile } from "@aether/core/config/node-file";
 import { fleetOf } from "@aether/core/fleet/state";
 import type { Command } from "@aether/core/kernel/command";
 import { clusterId, firstMembers, memberOf, RulesBench } from "@aether/core/testing/rules-bench";
-import type { Answer, EventStore } from "@aether/store/types";
-import { afterAll, describe, expect, it } from "vitest";
+import { InstanceGone, InstanceWanted } from "@aether/core/instance/events";
+import { tableName } from "@aether/core/kernel/world";
+import { makeManualClock } from "@aether/raft/driver/manual-clock";
+import type { Answer } from "@aether/store/types";
+import { afterAll, describe, expect, it, vi } from "vitest";
 import { MemberConfiguration } from "../configuration/member-configuration.ts";
 import { makeLog } from "../process/log.ts";
-import { makeCloudHand } from "./cloud-hand.ts";
-import { startFleet, type FleetParts } from "./service.ts";
+import { Runner } from "../runner/runner.ts";
+import { ManualStore } from "../runner/testing/manual-store.ts";
+import { later } from "./calls.ts";
+import { connectCloud } from "./connect.ts";
+import { instanceController, type CloudConnection, type CloudPort, type CloudRequest } from "./controller.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "aether-fleet-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -55,11 +61,7 @@ function leader(provider: string, files: NodeFile["fleet"]) {
     if ("rejected" in done) return { ok: false, rejection: done, leader: 1 };
     return { ok: true, index: bench.world.index, version: 1, changed: done.events.length > 0, replayed: false };
   };
-  const store = {
-    world: bench.world,
-    role: { state: "leader", term: 1, leader: 1 },
-    submit: ({ command }: { readonly command: Command }, done: (answer: Answer) => void) => done(submit(command)),
-  } as unknown as EventStore;
+  const store = new ManualStore(bench.world, (command, done) => done(submit(command)));
   const lines: string[] = [];
   const log = makeLog(
     (line) => lines.push(line),
@@ -68,23 +70,30 @@ function leader(provider: string, files: NodeFile["fleet"]) {
   const gateway = { barrier: () => Promise.resolve(1) };
   const configuration = configurationOf(files);
   const own = new MemberConfiguration({ file: configuration, path: null, token: null, log });
-  const parts: FleetParts = { configuration, settings: own, store, gateway, dialAt: (a) => a, log };
-  const hand = () =>
-    makeCloudHand({
-      ...parts,
-      machines: settings,
-      submit: (command) => Promise.resolve(submit(command)),
-      caughtUp: () => Promise.resolve(true),
-    });
-  return { bench, said, lines, parts, hand };
+  const timers = makeManualClock();
+  const parts = { configuration, settings: own, dialAt: (address: string) => address };
+  const request: CloudRequest = {
+    world: bench.world,
+    machines: settings,
+    submit: (command) => Promise.resolve(submit(command)),
+    now: () => 0,
+  };
+  const connect = (asked = request) => connectCloud({ ...parts, ...asked });
+  const start = async (cloud: CloudPort = { connect, onChange: (changed) => own.onChange(changed) }): Promise<Runner> => {
+    const ports = { cluster: { name: "home" }, node: "n1", store, gateway, cloud, timers, clock: timers, log };
+    const runner = new Runner([instanceController(ports)], ports);
+    await timers.advance(0);
+    return runner;
+  };
+  return { bench, said, lines, store, timers, connect, start };
 }
 
 describe("a member that leads in a cloud", () => {
   it("and was never enrolled says so once, in the log and to operators, and goes on", async () => {
-    const { bench, said, parts, lines } = leader("hetzner", null);
-    const stop = startFleet(parts);
+    const { bench, said, start, lines } = leader("hetzner", null);
+    const runner = await start();
     await expect.poll(() => fleetOf(bench.world).troubles.length, { timeout: 20_000 }).toBe(1);
-    await stop();
+    await runner.stop();
     expect(fleetOf(bench.world).troubles).toMatchObject([{ area: "credentials", tag: "Credentials", code: "n1" }]);
     expect(said).toHaveLength(1);
     expect(lines.filter((line) => line.includes("fleet-credentials"))).toHaveLength(1);
@@ -98,24 +107,45 @@ describe("a member that leads in a cloud", () => {
       [{ clusterSecret, providerEnv: broken }, /cannot be read: they are no JSON/],
       [{ clusterSecret, providerEnv: file("other.json", '{"HCLOUD_TOKEN": ""}') }, /HCLOUD_TOKEN/],
     ] as const) {
-      const made = await leader("hetzner", files).hand();
+      const made = await leader("hetzner", files).connect();
       expect(made).toMatchObject({ why: expect.stringMatching(why) as string });
       expect(JSON.stringify(made)).not.toMatch(/of-nobody/);
     }
   });
 
-  it("and has what its enrolment wrote makes its hand, and ends an earlier leader's complaint", async () => {
+  it("and has what its enrolment wrote makes its executor, and ends an earlier leader's complaint", async () => {
     const files = {
       clusterSecret: file("secret", `${secret}\n`),
       providerEnv: file("env.json", '{"HCLOUD_TOKEN": "t0ken-of-nobody"}'),
     };
-    const { bench, hand } = leader("hetzner", files);
-    const trouble = { area: "credentials", tag: "Credentials", code: "n2", requestId: "", message: "n2 has none" };
-    bench.try({ type: "RecordTrouble", id: "home", ...trouble }, memberOf("n2"));
-    const made = await hand();
-    if ("why" in made) throw new Error(made.why);
-    expect(fleetOf(bench.world).troubles).toEqual([]);
-    await made.hand.stop();
-    await made.close();
+    const { bench, start } = leader("hetzner", files);
+    const condition = { area: "credentials", tag: "Credentials", code: "n2", requestId: "", message: "n2 has none" };
+    bench.try({ type: "RaiseInstanceCondition", id: "home", ...condition }, memberOf("n2"));
+    const runner = await start();
+    await expect.poll(() => fleetOf(bench.world).troubles, { timeout: 20_000 }).toEqual([]);
+    await runner.stop();
+  });
+
+  it("reads no row while nothing changes, and a few when one of 500 instances does", async () => {
+    const { bench, store, timers, start } = leader("hetzner", null);
+    const wanted = { zone: "fsn1", size: "cx23", spec: "", why: "test", provider: "hetzner" } as const;
+    for (let at = 0; at < 500; at++) {
+      const gone = InstanceGone.of(`a${at}`, { attempt: 1, how: "test", fruitless: 0 });
+      bench.world.apply([InstanceWanted.of(`a${at}`, { ...wanted, attempt: 1 }), gone]);
+    }
+    const call = vi.fn<CloudConnection["call"]>(() => Promise.resolve(later(null)));
+    const places = { zones: ["fsn1"], sizes: ["cx23"], healAfterMs: null };
+    const cloud = { settings: places, specDigest: () => "", call, tasks: [], close: () => Promise.resolve() };
+    const runner = await start({ connect: () => Promise.resolve(cloud), onChange: () => () => undefined });
+    const [get, all] = [vi.spyOn(bench.world, "get"), vi.spyOn(bench.world, "all")];
+    await timers.advance(300_000);
+    expect([get.mock.calls, all.mock.calls]).toEqual([[], []]);
+    bench.world.apply([InstanceWanted.of("a7", { ...wanted, attempt: 2 })]);
+    store.announce(["instance/a7", "cluster/home"]);
+    await timers.advance(3_000);
+    expect(call.mock.calls.map(([{ node }]) => node)).toEqual(["a7", "a7"]);
+    expect(new Set(get.mock.calls.map(([, id]) => id))).toEqual(new Set(["a7"]));
+    expect(all.mock.calls.map(([table]) => tableName(table))).not.toContain("instance");
+    await runner.stop();
   });
 });

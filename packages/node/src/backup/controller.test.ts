@@ -9,19 +9,19 @@ import { memberOf, operator, readyCluster, type RulesBench } from "@aether/core/
 import type { Answer, EventStore } from "@aether/store/types";
 import { afterAll, describe, expect, it } from "vitest";
 import { makeLog } from "../process/log.ts";
-import { BackupKeeper, settlingMs, type CommitWriter } from "./keeper.ts";
+import { BackupController, settlingMs, type CommitWriter } from "./controller.ts";
 import { mirror, type MirrorSource } from "./mirror.ts";
 import { RepositoryHome } from "./repository-home.ts";
 import { commitOn } from "./testing/commit-on.ts";
 
-const root = mkdtempSync(join(tmpdir(), "aether-keeper-"));
+const root = mkdtempSync(join(tmpdir(), "aether-backups-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 let made = 0;
 
 interface Member {
   readonly name: string;
   home: RepositoryHome;
-  keeper: BackupKeeper;
+  controller: BackupController;
   answers: boolean;
   /** Called before a listing that was made is given. */
   listed: () => Promise<void>;
@@ -53,11 +53,11 @@ class Fleet {
   private member(id: number): Member {
     const home = new RepositoryHome(join(root, `${++made}`, "backup.git"));
     const member = { name: `n${id}`, home, answers: true, listed: () => Promise.resolve(), fault: null } as unknown as Member;
-    member.keeper = this.keeperOf(member, id);
+    member.controller = this.controllerOf(member, id);
     return member;
   }
 
-  keeperOf(member: Member, id: number): BackupKeeper {
+  controllerOf(member: Member, id: number): BackupController {
     const { bench } = this;
     const behind = (): RulesBench["world"] | null => this.behind;
     const store = {
@@ -74,7 +74,7 @@ class Fleet {
     Object.defineProperty(store, "role", {
       get: () => ({ state: this.leader === id ? "leader" : "follower", leader: this.leader, term: this.term }),
     });
-    return new BackupKeeper({
+    return new BackupController({
       cluster: { id: "ab".repeat(16), name: "home" },
       settings: { enabled: this.enabled, intervalMs: 3_600_000, debounceMs: 30_000 },
       store: store as unknown as EventStore,
@@ -144,13 +144,14 @@ class Fleet {
   }
 
   async followers(): Promise<void> {
-    for (const [at, member] of this.members.entries()) if (at + 1 !== this.leader && member.answers) await member.keeper.look();
+    for (const [at, member] of this.members.entries())
+      if (at + 1 !== this.leader && member.answers) await member.controller.look();
   }
 
   /** So many looks of everybody, 200 ms apart. */
   async pass(ms: number): Promise<void> {
     for (const until = this.now + ms; this.now < until; this.now += 200) {
-      for (const member of this.members) if (member.answers) await member.keeper.look();
+      for (const member of this.members) if (member.answers) await member.controller.look();
     }
   }
 
@@ -162,7 +163,7 @@ class Fleet {
 const sourceOf = (member: Member): MirrorSource => ({
   listing: async () => {
     if (!member.answers) throw new Error(`${member.name} does not answer`);
-    const listing = await member.home.listing(member.keeper.writes);
+    const listing = await member.home.listing(member.controller.writes);
     await member.listed();
     return listing;
   },
@@ -244,7 +245,7 @@ describe("the leader", () => {
     const fleet = new Fleet(false);
     trigger(fleet);
     await fleet.pass(10_000);
-    for (const member of fleet.members.slice(1)) member.keeper.stopped = true;
+    for (const member of fleet.members.slice(1)) member.controller.stopped = true;
     fleet.dirty = true;
     trigger(fleet);
     await fleet.pass(200);
@@ -295,7 +296,7 @@ describe("a member that does not lead", () => {
     const packs = join(n3.home.dir, "objects/pack");
     for (const name of readdirSync(packs)) writeFileSync(join(packs, name), "torn");
     n3.home = new RepositoryHome(n3.home.dir);
-    n3.keeper = fleet.keeperOf(n3, 3);
+    n3.controller = fleet.controllerOf(n3, 3);
     await fleet.pass(2_000);
     expect(await n3.home.head()).toBe(fleet.row.last!.commit);
     expect(readdirSync(join(n3.home.dir, ".."))).toEqual(["backup.git", "backup.git.aside-1"]);
@@ -316,7 +317,7 @@ describe("a member that does not lead", () => {
     });
     for (let count = 1; count <= 3; count++) await commitOn(n1.home, `more ${count}`);
     trigger(fleet);
-    const following = n3.keeper.look();
+    const following = n3.controller.look();
     await isListed;
     n1.listed = () => Promise.resolve();
     const newest = await commitOn(n1.home, "newest");
@@ -367,7 +368,7 @@ describe("a new leader", () => {
     const fleet = new Fleet(false);
     fleet.onPause = () => (fleet.leader = 2);
     const asked = trigger(fleet);
-    await fleet.members[0]!.keeper.look();
+    await fleet.members[0]!.controller.look();
     const written = await fleet.members[0]!.home.head();
     expect(fleet.row).toMatchObject({ open: { index: asked }, last: null });
     fleet.members[0]!.answers = false;
@@ -389,7 +390,7 @@ describe("a new leader", () => {
     [fleet.leader, fleet.term, fleet.dirty, fleet.behind] = [2, 2, true, seen];
     fleet.members[1]!.answers = true;
     trigger(fleet);
-    await fleet.members[1]!.keeper.look();
+    await fleet.members[1]!.controller.look();
     fleet.behind = null;
     await fleet.pass(10_000);
     const repository = await fleet.members[1]!.home.repository();
@@ -428,7 +429,7 @@ describe("a new leader", () => {
     fleet.leader = 2;
     fleet.dirty = true;
     trigger(fleet);
-    await fleet.members[2]!.keeper.look();
+    await fleet.members[2]!.controller.look();
     await fleet.pass(10_000);
     const repository = await fleet.members[1]!.home.repository();
     expect((await repository.commit(fleet.row.last!.commit)).parents).toEqual([commit]);
@@ -441,7 +442,7 @@ describe("a new leader", () => {
     const { commit } = fleet.row.last!;
     rmSync(fleet.members[1]!.home.dir, { recursive: true });
     fleet.members[1]!.home = new RepositoryHome(fleet.members[1]!.home.dir);
-    fleet.members[1]!.keeper = fleet.keeperOf(fleet.members[1]!, 2);
+    fleet.members[1]!.controller = fleet.controllerOf(fleet.members[1]!, 2);
     fleet.leader = 2;
     trigger(fleet);
     fleet.dirty = true;

@@ -1,12 +1,12 @@
 /** Now and then the leader lists what carries the cluster's labels: a machine that no row knows costs money and is nobody's. */
 import { clusterLabels, labelKeys } from "@aether/cloud/labels";
 import type { CloudProvider, Instance } from "@aether/cloud/provider";
-import type { InstanceRow } from "@aether/core/instance/state";
+import { instances } from "@aether/core/instance/state";
 import type { World } from "@aether/core/kernel/world";
-import { ask, later, nothing, troubleOf } from "./calls.ts";
-import type { Chore } from "./hand.ts";
+import { ask, later, nothing, conditionOf } from "./calls.ts";
+import type { PeriodicTask } from "./executor.ts";
 
-export interface SurveyParts {
+export interface OrphanScanParts {
   readonly cluster: { readonly id: string; readonly name: string };
   readonly world: World;
   readonly compute: Pick<CloudProvider["compute"], "list">;
@@ -14,32 +14,32 @@ export interface SurveyParts {
   readonly now: () => number;
 }
 
-export const surveyEveryMs = 300_000;
+export const orphanScanEveryMs = 300_000;
 const namedMax = 5;
 
 /** A stray is told of when two lists in a row show it, because what is being removed at the moment may be in one of them. */
-export function makeSurvey({ cluster, world, compute, now }: SurveyParts): Chore {
-  let nextAt = now() + surveyEveryMs;
+export function makeOrphanScan({ cluster, world, compute, now }: OrphanScanParts): PeriodicTask {
+  let nextAt = now() + orphanScanEveryMs;
   let before: ReadonlySet<string> = new Set();
   const labels = { ...clusterLabels(cluster.name), [labelKeys.clusterId]: cluster.id };
   const work = async (signal: AbortSignal) => {
     const asked = await ask(compute.list(labels), signal);
-    if (!asked.ok) return later(troubleOf(asked.error));
-    nextAt = now() + surveyEveryMs;
+    if (!asked.ok) return later(conditionOf(asked.error));
+    nextAt = now() + orphanScanEveryMs;
     const strays = asked.value.filter((instance) => !isKnown(world, instance));
     const again = strays.filter(({ id }) => before.has(id));
     before = new Set(strays.map(({ id }) => id));
-    return again.length === 0 ? nothing : later(strayTrouble(again));
+    return again.length === 0 ? nothing : later(orphanCondition(again));
   };
-  return { name: "survey", due: () => (now() >= nextAt ? work : null) };
+  return { name: "orphan scan", due: () => (now() >= nextAt ? work : null), nextAt: () => nextAt };
 }
 
 function isKnown(world: World, { id, labels }: Instance): boolean {
-  const row = world.get<InstanceRow>("instance", labels[labelKeys.node] ?? "")?.row;
+  const row = world.get(instances, labels[labelKeys.node] ?? "")?.row;
   return row !== undefined && (row.id === id || row.state === "wanted");
 }
 
-function strayTrouble(strays: readonly Instance[]) {
+function orphanCondition(strays: readonly Instance[]) {
   const named = strays.slice(0, namedMax).map(({ id, labels }) => `${id} (${labels[labelKeys.node] ?? "no node"})`);
   const more = strays.length > namedMax ? ` and ${strays.length - namedMax} more` : "";
   const message = `${named.join(", ")}${more}: with this cluster's labels and in no row; aether cloud orphans shows them`;

@@ -1,4 +1,4 @@
-/** Puts the leader's hand together from the cluster's settings in the log and from what its enrolment left on this member's disk. */
+/** Connects to the cluster's cloud, with the settings in the log and the secrets that enrolment left on this member's disk. */
 import { readFile } from "node:fs/promises";
 import { specDigest } from "@aether/cloud/derivation";
 import { CloudFailure } from "@aether/cloud/failure";
@@ -6,12 +6,11 @@ import { machineOf, sizesOf, zonesOf } from "@aether/cloud/machine";
 import type { CloudProvider } from "@aether/cloud/provider";
 import { paceOf, processSeams, providerOf } from "@aether/cloud/provider-of";
 import { cloudSettingsOf, type CloudSettings } from "@aether/core/config/cloud-settings";
-import { fleetOf } from "@aether/core/fleet/state";
-import type { Command } from "@aether/core/kernel/command";
-import type { NodeRow } from "@aether/core/node/state";
-import type { Answer } from "@aether/store/types";
+import type { NodeFile } from "@aether/core/config/node-file";
+import { joinedMembers } from "@aether/core/node/state";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import { lookAtAddress } from "../client/look-at-address.ts";
+import type { MemberConfiguration } from "../configuration/member-configuration.ts";
 import { makeJoins, type Joins } from "../enrolment/joins.ts";
 import { enrol } from "../enrolment/provisioner.ts";
 import { deriveCa } from "../identity/cluster-ca.ts";
@@ -19,25 +18,19 @@ import { edgeIssuer } from "../identity/edge-issuer.ts";
 import { trustSystemAuthorities } from "../identity/system-authorities.ts";
 import { makeBalancer } from "./balancer.ts";
 import { makeCall, placesBeside } from "./calls.ts";
-import { FleetHand } from "./hand.ts";
-import type { FleetParts } from "./service.ts";
-import { makeSurvey } from "./survey.ts";
+import type { Cloud } from "./executor.ts";
+import type { CloudConnection, CloudRequest } from "./controller.ts";
+import { makeOrphanScan } from "./orphan-scan.ts";
 
-export interface CloudHand {
-  readonly hand: FleetHand;
-  /** Ends idle connections. */
-  readonly close: () => Promise<void>;
-}
-
-export interface CloudHandParts extends FleetParts {
-  /** The configuration in the cluster's row. */
-  readonly machines: unknown;
-  readonly submit: (command: Command) => Promise<Answer>;
-  readonly caughtUp: () => Promise<boolean>;
+export interface ConnectParts extends CloudRequest {
+  readonly configuration: NodeFile;
+  /** What of it the cluster may have changed since. */
+  readonly settings: Pick<MemberConfiguration, "settings" | "token">;
+  readonly dialAt: (address: string) => string;
 }
 
 /** Or why this member cannot make machines, in words that tell no secret. */
-export async function makeCloudHand(p: CloudHandParts): Promise<CloudHand | { readonly why: string }> {
+export async function connectCloud(p: ConnectParts): Promise<CloudConnection | { readonly why: string }> {
   const settings = cloudSettingsOf(p.machines);
   if (settings === null) return { why: "the cluster's configuration in the log does not say which machines it is to have" };
   const secrets = await readSecrets(p.configuration.fleet);
@@ -50,9 +43,7 @@ export async function makeCloudHand(p: CloudHandParts): Promise<CloudHand | { re
     const issuer = edgeIssuer(() => deriveCa(reveal(secrets.clusterSecret), cluster.name));
     const provider = providerOf({ settings, cluster: cluster.name, env, seams, issuer });
     const joins = await joinsOf(p, settings, secrets);
-    for (const { area, tag } of fleetOf(p.store.world).troubles)
-      if (tag === "Credentials") await p.submit({ type: "MendTrouble", id: cluster.name, area });
-    return { hand: handOf(p, settings, provider, joins, paceOf(env)), close: seams.close };
+    return { ...cloudOf(p, settings, provider, joins, paceOf(env)), close: seams.close };
   } catch (error) {
     await seams.close();
     if (error instanceof CloudFailure || error instanceof RangeError) return { why: error.message };
@@ -65,7 +56,7 @@ interface Secrets {
   readonly providerEnv: Redacted<Readonly<Record<string, string>>> | null;
 }
 
-async function readSecrets(files: FleetParts["configuration"]["fleet"]): Promise<Secrets | { readonly why: string }> {
+async function readSecrets(files: NodeFile["fleet"]): Promise<Secrets | { readonly why: string }> {
   if (files === null)
     return { why: "this member's configuration has no part [fleet]: it was not enrolled by the provisioner of a cloud's nodes" };
   const textOf = (reference: string): Promise<string> => readFile(reference.slice("file:".length), "utf8");
@@ -80,7 +71,7 @@ async function readSecrets(files: FleetParts["configuration"]["fleet"]): Promise
   }
 }
 
-const joinsOf = (p: CloudHandParts, settings: CloudSettings, { clusterSecret, providerEnv }: Secrets): Promise<Joins> => {
+const joinsOf = (p: ConnectParts, settings: CloudSettings, { clusterSecret, providerEnv }: Secrets): Promise<Joins> => {
   const { cluster } = p.configuration;
   const { raft, history, backup } = p.settings.settings;
   return makeJoins({
@@ -93,15 +84,13 @@ const joinsOf = (p: CloudHandParts, settings: CloudSettings, { clusterSecret, pr
   });
 };
 
-function handOf(p: CloudHandParts, settings: CloudSettings, provider: CloudProvider, joins: Joins, pace: number): FleetHand {
-  const { store, dialAt, log, submit, caughtUp } = p;
+function cloudOf(p: ConnectParts, settings: CloudSettings, provider: CloudProvider, joins: Joins, pace: number): Cloud {
+  const { world, dialAt, submit, now } = p;
   const { cluster } = p.configuration;
   const seeds = (node: string) =>
-    [...store.world.all<NodeRow>("node")].flatMap(({ row: { name, member, address, left } }) =>
-      name === node || left || address === null ? [] : [{ name, member, address }],
-    );
+    joinedMembers(world).flatMap(({ name, member, address }) => (name === node ? [] : [{ name, member, address }]));
   const places = { zones: zonesOf(settings), sizes: sizesOf(settings) };
-  const hasOtherPlace = placesBeside(store.world, places);
+  const hasOtherPlace = placesBeside(world, places);
   const isAwake = async (address: string) => (await lookAtAddress(address, cluster.id)).is === "member";
   const parts = { compute: provider.compute, joins, enrol, seeds, dialAt, hasOtherPlace, isAwake };
   const balancer =
@@ -113,22 +102,15 @@ function handOf(p: CloudHandParts, settings: CloudSettings, provider: CloudProvi
             provider: settings.provider,
             balancer: settings.loadBalancer,
             loadBalancers: provider.loadBalancers,
-            world: store.world,
+            world,
             submit,
-            now: Date.now,
+            now,
           }),
         ];
-  return new FleetHand({
-    cluster,
-    store,
+  return {
     settings: { ...places, healAfterMs: settings.healAfterMs, pace },
-    specOf: joins.specOf,
-    digestOf: specDigest,
+    specDigest: (who) => specDigest(joins.specOf(who)),
     call: (call, signal) => makeCall(parts, call, signal),
-    chores: [makeSurvey({ cluster, world: store.world, compute: provider.compute, now: Date.now }), ...balancer],
-    submit,
-    caughtUp,
-    log,
-    now: Date.now,
-  });
+    tasks: [makeOrphanScan({ cluster, world, compute: provider.compute, now }), ...balancer],
+  };
 }

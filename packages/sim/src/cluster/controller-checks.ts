@@ -1,0 +1,75 @@
+/** What the controllers must have achieved once the faults have ended. The time allowed is less than that between two sweeps. */
+import { backupsOf } from "@aether/core/backup-job/state";
+import { instances } from "@aether/core/instance/state";
+import { quorumWithout } from "@aether/core/node/quorum";
+import { allMembers, members } from "@aether/core/node/state";
+import { SetSetting } from "@aether/core/setting/commands";
+import { settings } from "@aether/core/setting/state";
+import type { Cluster } from "./cluster.ts";
+import { insist } from "./newcomers.ts";
+
+/** Lets time pass until `met`, or breaks the rule. */
+type Must = (rule: string, met: () => boolean) => Promise<void>;
+
+/** Of the runs in a cloud. A replacement takes half a minute, more than most runs. */
+const replacementShare = 0.2;
+
+export async function checkControllers(cluster: Cluster, must: Must): Promise<void> {
+  if (cluster.plan.inCloud) await checkInstances(cluster, must);
+  if (cluster.plan.automaticBackups) await checkBackups(cluster, must);
+  if (cluster.plan.refusalsPerS > 0) await checkRefusals(cluster, must);
+}
+
+async function checkInstances(cluster: Cluster, must: Must): Promise<void> {
+  const { cloud } = cluster;
+  const { world } = cluster.history.restores;
+  await must("the machines are those of the nodes", () => {
+    const rows = allMembers(world);
+    const isServed = (name: string) => cloud.runsDaemon(name) && world.get(instances, name)?.row.state === "enrolled";
+    return rows.length === cloud.living.length && rows.every(({ name, left }) => !left && isServed(name));
+  });
+  const chance = cluster.stream("lost machine");
+  const node = chance.pick(cluster.nodes);
+  const rowOf = () => world.get(members, node.name)?.row;
+  const { member } = node;
+  const canLose = rowOf()?.duty === "on-duty" && quorumWithout(world, node.name).holds && cluster.sparesQuorum(new Set([node]));
+  if (!chance.chance(replacementShare) || !canLose) return;
+  node.wipe("loses its machine");
+  cloud.lose(node.name, chance.pick(["vanishes", "hangs"] as const));
+  await must("a lost machine is replaced", () => rowOf()?.member !== member && rowOf()?.duty === "on-duty");
+}
+
+async function checkBackups(cluster: Cluster, must: Must): Promise<void> {
+  const { world } = cluster.history.restores;
+  const isBackedUp = (id: string): boolean => {
+    const { last, pushed } = backupsOf(world);
+    if (last === null || last.upTo < (world.get(settings, id)?.index ?? Infinity)) return false;
+    return pushed?.commit === last.commit;
+  };
+  // The second change meets controllers that are idle.
+  for (const id of ["first-backed-up", "second-backed-up"]) {
+    insist(cluster, SetSetting.of(id, { value: 1 }));
+    await must("a change is backed up and pushed", () => isBackedUp(id));
+  }
+  const heads = new Map<string, string | null>();
+  await must("every member mirrors the newest backup", () => {
+    const staying = cluster.nodes.filter(({ gone }) => !gone);
+    for (const { name, backups } of staying)
+      void backups?.home.head().then(
+        (head) => heads.set(name, head),
+        () => undefined,
+      );
+    return staying.every(({ name }) => heads.get(name) === backupsOf(world).last?.commit);
+  });
+}
+
+/** A refusal whose entry had no answer in time is counted again, so the log may hold more. */
+function checkRefusals({ nodes, history }: Cluster, must: Must): Promise<void> {
+  const recorded = (identity: string): number =>
+    history
+      .eventsOf("AccessRefused")
+      .reduce((sum, event) => sum + (event["identity"] === identity ? Number(event["count"]) : 0), 0);
+  return must("a running member's refusals are recorded", () =>
+    nodes.every(({ refused }) => refused === null || recorded(refused.identity) >= refused.ledger.total),
+  );
+}
