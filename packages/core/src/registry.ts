@@ -1,7 +1,10 @@
 /** Everything Aether knows: a noun is a folder here and one line below. */
+import { agent } from "./agent/agent.ts";
+import { agentToken } from "./agent-token/agent-token.ts";
 import { backup } from "./backup-job/backup.ts";
 import { cluster } from "./cluster-rules/cluster.ts";
 import { fleet } from "./fleet/fleet.ts";
+import { generation } from "./generation/generation.ts";
 import { instance } from "./instance/instance.ts";
 import { makeRegistry, type Registry } from "./kernel/registry.ts";
 import type { Noun } from "./kernel/noun.ts";
@@ -21,6 +24,9 @@ const nouns: readonly Noun[] = [
   fleet,
   operator,
   upgrade,
+  agentToken,
+  agent,
+  generation,
 ];
 
 export const registry: Registry = makeRegistry([

@@ -1,12 +1,14 @@
 import { describe, expect, it } from "vitest";
 import { registry } from "@aether/core/registry";
+import { readyCluster } from "@aether/core/testing/rules-bench";
 import type { Api } from "../context/api.ts";
 import { nounsOfThePlace, nounsRead, readWorld } from "./new-world.ts";
 
 describe("the world that a backup is restored into", () => {
-  it("has the rows of every noun that backups hold, but for what belongs to the place", () => {
-    const backedUp = registry.nouns.filter(({ backup }) => backup !== undefined).map(({ name }) => name);
-    expect([...nounsOfThePlace, ...nounsRead].toSorted()).toEqual(backedUp.toSorted());
+  it("has the rows of every noun that a new cluster has things of, but for what belongs to the place", () => {
+    const { world } = readyCluster(3);
+    const there = registry.nouns.filter((noun) => noun.backup !== undefined && world.count(noun) > 0).map(({ name }) => name);
+    expect([...nounsOfThePlace, ...nounsRead]).toEqual(expect.arrayContaining(there));
   });
 
   it("says of each row what the backup's codec makes of the cluster's own", async () => {

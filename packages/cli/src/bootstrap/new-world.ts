@@ -15,7 +15,7 @@ export const nounsOfThePlace: readonly string[] = registry.nouns
   .map(({ name }) => name);
 
 const readers: Readonly<Record<string, (api: Api) => Promise<readonly Stored[]>>> = { setting: readSettings };
-/** Nouns whose rows are read; with those of the place they are all that backups hold. */
+/** Nouns whose rows are read; a new cluster has no things of the others. */
 export const nounsRead: readonly string[] = Object.keys(readers);
 
 /** What is there now, as a quorum confirms it. Nouns of the place are not in it: they are not planned. */

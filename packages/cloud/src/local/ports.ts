@@ -1,8 +1,12 @@
 /** Loopback ports for local daemons. */
 import { createServer } from "node:net";
+import { agentPortOffset } from "@aether/core/agent-protocol/endpoint";
 
 /** Below the range that Linux hands out for outgoing connections, so that a port stays ours while its daemon is down. */
 const range = { first: 20_000, count: 10_000 };
+
+/** Members get ports of the even thousands, so that none takes the port on which another listens for agents. */
+export const isMemberPort = (port: number): boolean => Math.floor(port / agentPortOffset) % 2 === 0;
 
 /** Can a daemon listen there right now? */
 export function isPortFree(port: number): Promise<boolean> {
@@ -26,15 +30,21 @@ export interface PortRequest {
 /** As many ports as asked for, ascending, or the reason why not. */
 export async function choosePorts(request: PortRequest): Promise<readonly number[] | { readonly fault: string }> {
   const free: number[] = [];
-  const from = request.base ?? range.first + (hash(request.seed) % range.count);
+  const from = request.base ?? firstPortOf(request.seed);
   const tries = request.base === null ? range.count : request.count;
   for (let step = 0; step < tries && free.length < request.count; step++) {
     const port = request.base === null ? range.first + ((from - range.first + step) % range.count) : from + step;
+    if (request.base === null && !isMemberPort(port)) continue;
     if (!request.taken.has(port) && (await isPortFree(port))) free.push(port);
     else if (request.base !== null) return { fault: `port ${port} on 127.0.0.1 is in use` };
   }
   if (free.length === request.count) return free.toSorted((a, b) => a - b);
   return { fault: `no ${request.count} free ports from ${range.first} to ${range.first + range.count - 1} on 127.0.0.1` };
+}
+
+function firstPortOf(seed: string): number {
+  const port = range.first + (hash(seed) % range.count);
+  return isMemberPort(port) ? port : port - agentPortOffset;
 }
 
 /** FNV-1a, 32 bits. */

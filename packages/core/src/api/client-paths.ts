@@ -65,6 +65,10 @@ export const apiPaths = {
     upload: "/v1/member/bundle",
     download: (id: string) => `/v1/member/releases/${encode(id)}`,
   },
+  agentPeers: {
+    heard: "/v1/peer/agents/heard",
+    ask: "/v1/peer/agents/ask",
+  },
   log: {
     history: (noun: string, id: string) => `/v1/history/${encode(noun)}/${encode(id)}`,
     audit: "/v1/audit",

@@ -2,6 +2,7 @@ import type { CommandType, Rejection } from "./command.ts";
 import type { Controller } from "./controller.ts";
 import type { DomainEvent, EventContext, FieldSummary, FormerName } from "./event.ts";
 import type { RouteGroup } from "./route.ts";
+import type { NounView } from "./view.ts";
 import type { Table, World } from "./world.ts";
 
 /**
@@ -57,6 +58,8 @@ export interface Noun<R = unknown> extends Table<R> {
    * is as those before have left it, and stand for nothing more themselves. The same on every member: it reads rows and the event.
    */
   readonly expand?: (event: DomainEvent, world: World) => Iterable<DomainEvent>;
+  /** What agents get of its things. */
+  readonly view?: NounView<R>;
   /** The leader runs it. */
   readonly controller?: Controller;
   /** Without it the noun's things are in no backup. */

@@ -10,6 +10,7 @@ export const node = defineNoun({
   events: nodeEvents,
   commands: nodeRules,
   evolve: evolveNode,
+  view: { to: "all", render: ({ address, left }) => (address === null || left ? undefined : { address }) },
   backup: {
     folder: "nodes",
     boundToCluster: true,

@@ -14,6 +14,8 @@ export interface ControllerPorts
   readonly gateway: Gateway;
   readonly cloud: CloudPort;
   readonly backups: BackupPort;
+  /** Judges the silence of agents (sessions/liveness.ts). */
+  readonly liveness?: NodeController;
 }
 
 export function startControllers(ports: ControllerPorts): Runner {
@@ -23,6 +25,7 @@ export function startControllers(ports: ControllerPorts): Runner {
     instanceController(p),
     ...backupControllers(p.backups),
     refusalController(p),
+    ...(p.liveness === undefined ? [] : [p.liveness]),
     ...p.registry.nouns.flatMap(({ controller }) => (controller === undefined ? [] : [fromPure(controller)])),
   ];
   return new Runner(controllers, p);

@@ -21,6 +21,7 @@ import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";
 import { makeGateway, type Gateway } from "../gateway/gateway.ts";
 import { makeLeaderLink } from "../gateway/leader-link.ts";
 import type { StreamDeps } from "../gateway/stream-session.ts";
+import { AgentService } from "../sessions/service.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import { nodeRows } from "../member/rows.ts";
@@ -31,6 +32,7 @@ export interface Services {
   readonly member: RunningMember<PeerTransport>;
   readonly operations: BackupDeps;
   readonly streams: StreamDeps;
+  readonly agents: AgentService;
   /** Ends everything; first hands over leadership when asked to, within a limit. */
   stop(handingOver: boolean): Promise<void>;
 }
@@ -49,7 +51,8 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   let heard: readonly PeerStatus[] = [];
   const stopRounds = roundsOf(d, member, (statuses) => (heard = statuses));
   const backups = backupsOf(d, store, gateway);
-  const controllers = controllersOf(d, member, { gateway, backups, heard: () => heard });
+  const agents = agentsOf(d, member, gateway);
+  const controllers = controllersOf(d, member, { gateway, backups, liveness: agents.liveness, heard: () => heard });
   const unfollowAddresses = followAddresses(d, member, gateway);
   const unfollow = followConfiguration(d, store, backups);
   const leader = () => leaderOf(d, store);
@@ -57,6 +60,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   const stop = async (handingOver: boolean): Promise<void> => {
     const handed = handingOver ? await handOver(driver, handOverMs) : "nothingToDo";
     if (handed !== "nothingToDo") d.log.info("handed-over", "to" in handed ? { to: handed.to } : { failed: handed.failed });
+    agents.stop();
     unfollow();
     unfollowAddresses();
     await controllers.stop();
@@ -67,6 +71,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   };
   return {
     member,
+    agents,
     operations: {
       node: node.name,
       store,
@@ -184,10 +189,29 @@ function followConfiguration({ configuration, settings }: Aetherd, store: EventS
   };
 }
 
+function agentsOf(d: Aetherd, { member, store }: RunningMember<PeerTransport>, gateway: Gateway): AgentService {
+  const { cluster, node, listen } = d.configuration;
+  return new AgentService({
+    clusterId: cluster.id,
+    node: node.name,
+    member,
+    listen,
+    registry,
+    store,
+    gateway,
+    tls: d.tls,
+    timers: systemClock,
+    clock: d.clock,
+    log: d.log,
+    addressOf: (id) => d.dialAddressOf(store, id),
+    onRefused: (what, identity, address) => d.refusals.note(what, identity, address),
+  });
+}
+
 function controllersOf(
   d: Aetherd,
   member: RunningMember<PeerTransport>,
-  ports: Pick<ControllerPorts, "gateway" | "backups" | "heard">,
+  ports: Pick<ControllerPorts, "gateway" | "backups" | "liveness" | "heard">,
 ): Runner {
   const { configuration, settings, dialAt } = d;
   const { cluster, node } = d.configuration;

@@ -12,6 +12,7 @@ import { domainsFault } from "@aether/cloud/certificates/issuer";
 import type { Role } from "@aether/core/kernel/event";
 import type { JsonGeneralName } from "@peculiar/x509";
 import { identityUri, isClusterId, isPrincipalName, issueUri } from "./certificate-identity.ts";
+import { sign } from "./signing.ts";
 
 /** PEM texts; the key is PKCS#8. */
 export interface IssuedCertificate {
@@ -44,6 +45,8 @@ export interface ClusterCa {
    * on anything else and on days outside of 1..398.
    */
   issueEdge(domains: readonly string[], days: number): Promise<IssuedCertificate>;
+  /** Base64 of the CA's DER signature over a text. */
+  sign(statement: string): string;
 }
 
 /** Order of the curve P-256's base point (SEC 2, secp256r1). */
@@ -125,7 +128,7 @@ export async function caOfKey(caKey: string, clusterName: string, certificate: s
     withFreshKey(edgeLeaf(domains, days));
   const certify = async (request: IssueRequest, publicKey: string): Promise<string> =>
     certifyLeaf(principalLeaf(request), await importPublic(publicKey));
-  return { certificate, issue, certify, issueEdge };
+  return { certificate, issue, certify, issueEdge, sign: (statement) => sign(caKey, Buffer.from(statement)) };
 }
 
 /** 48 bytes reduced into 1..n-1: 128 bits more than the curve's order leave no measurable bias. */

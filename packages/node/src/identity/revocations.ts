@@ -1,5 +1,6 @@
 /** Whom this member refuses although the CA signed their certificate, by the rows that it has applied. */
-import type { Rejection } from "@aether/core/kernel/command";
+import { agents, standingOf } from "@aether/core/agent/state";
+import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { Identity } from "@aether/core/kernel/event";
 import { isPersonRole } from "@aether/core/operator/person";
 import type { OperatorRow } from "@aether/core/operator/state";
@@ -12,6 +13,7 @@ export class Revocations {
   onChange: () => void = () => undefined;
   /** A copy: connections are also judged while no store is open. */
   #rows: ReadonlyMap<string, OperatorRow> = new Map();
+  #world: EventStore["world"] | null = null;
 
   /** Keeps up with the store for as long as that is open. */
   follow(store: Pick<EventStore, "world" | "onApplied">): void {
@@ -19,6 +21,7 @@ export class Revocations {
       this.#rows = new Map(allOperators(store.world).map(({ id, row }) => [id, row]));
       this.onChange();
     };
+    this.#world = store.world;
     take();
     store.onApplied((changed) => {
       if (changed === null || [...changed].some(concernsAccess)) take();
@@ -26,6 +29,9 @@ export class Revocations {
   }
 
   refusalOf({ name, role, issue = 0 }: Pick<PeerIdentity, "name" | "role" | "issue">): Rejection | null {
+    const agent = role === "agent" ? this.#world?.get(agents, name)?.row : undefined;
+    if (agent !== undefined && standingOf(agent) !== "active")
+      return reject("unauthenticated", `node ${name} was revoked or has left`);
     return isPersonRole(role) ? accessRefusal(name, issue, this.#rows.get(name), Date.now()) : null;
   }
 

@@ -26,11 +26,14 @@ export interface PeerHttp {
   close(): void;
 }
 
-const replyBytesMax = 1024 * 1024;
-const connectionsMax = 4;
+const defaultLimits = { replyBytesMax: 1024 * 1024, connectionsMax: 4 };
 
 /** Asks as whoever `tls` is the certificate of; only members of the cluster it expects are believed. `dialAt` says where an address is dialled. */
-export function makePeerHttp(tls: ClientTlsOptions, dialAt: (address: string) => string = (address) => address): PeerHttp {
+export function makePeerHttp(
+  tls: ClientTlsOptions,
+  dialAt: (address: string) => string = (address) => address,
+  { replyBytesMax, connectionsMax } = defaultLimits,
+): PeerHttp {
   const agent = tlsAgent(tls, connectionsMax);
   return {
     ask: (method, address, path, timeoutMs, body, requestKey) =>

@@ -15,3 +15,13 @@ function readBytes(): number {
 
 /** Another one after each start, also where the process is the same. */
 export const startedAt = Math.round(performance.timeOrigin);
+
+/** Node has raised it as far as it may when it started. */
+export function readOpenFilesMax(): number | null {
+  try {
+    const limit = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1];
+    return limit === undefined ? null : Number(limit);
+  } catch {
+    return null;
+  }
+}

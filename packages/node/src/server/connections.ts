@@ -2,10 +2,11 @@
  * How many connections the server keeps. Each is an open file, and a member whose log cannot open one more ends: so clients get what files,
  * other members and a reserve for the disk leave. When that is used up, the client that has been idle longest makes room for a new one.
  */
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { Role } from "@aether/core/kernel/event";
+import { readOpenFilesMax } from "../process/usage.ts";
 
 export interface ConnectionsOptions {
   /** The process's limit, which may be changed while it runs; null where the system does not tell. */
@@ -155,15 +156,5 @@ function countOpenFiles(): number {
     return readdirSync("/proc/self/fd").length;
   } catch {
     return Number.MAX_SAFE_INTEGER;
-  }
-}
-
-/** Node has raised it as far as it may when it started. */
-function readOpenFilesMax(): number | null {
-  try {
-    const limit = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1];
-    return limit === undefined ? null : Number(limit);
-  } catch {
-    return null;
   }
 }

@@ -9,13 +9,16 @@ import { createWriteStream, mkdirSync, mkdtempSync, readFileSync, rmSync, writeF
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { isMemberPort } from "@aether/cloud/local/ports";
 import type { Role } from "@aether/core/kernel/event";
 import { daemonNodeOptions } from "../process/node-options.ts";
-import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";
+import { deriveCa, deriveCaKey, type ClusterCa } from "../identity/cluster-ca.ts";
 import { clientTls, type TlsMaterial } from "../identity/tls.ts";
 import { makeTestClient, type TestClient } from "./test-client.ts";
 
 export interface ClusterHarnessOptions {
+  /** Members get the CA's key, which they need for agents. */
+  readonly signs?: boolean;
   readonly size: number;
   /** Default 25 / 20 / 2: elections within half a second to a second. */
   readonly raft?: { readonly tickMs: number; readonly electionTicks: number; readonly heartbeatTicks: number };
@@ -101,7 +104,8 @@ export async function makeClusterHarness(o: ClusterHarnessOptions): Promise<Clus
   const folder = mkdtempSync(join(tmpdir(), "aether-cluster-"));
   const clusterId = randomBytes(16).toString("hex");
   const name = "test";
-  const ca = await deriveCa(randomBytes(16).toString("hex"), name);
+  const secret = randomBytes(16).toString("hex");
+  const ca = await deriveCa(secret, name);
   const raft = o.raft ?? { tickMs: 25, electionTicks: 20, heartbeatTicks: 2 };
   const nodes: TestNode[] = [];
   const clients: TestClient[] = [];
@@ -117,6 +121,7 @@ export async function makeClusterHarness(o: ClusterHarnessOptions): Promise<Clus
     mkdirSync(dir, { recursive: true });
     const tls = await material("member", nodeName);
     for (const [file, pem] of Object.entries(tls)) writeFileSync(join(dir, `${file}.pem`), pem, { mode: 0o600 });
+    if (o.signs === true) writeFileSync(join(dir, "ca.key"), deriveCaKey(secret, name), { mode: 0o600 });
     const port = await freePort();
     const node = { name: nodeName, member, address: `127.0.0.1:${port}`, dataDir: join(dir, "data") };
     return {
@@ -261,7 +266,7 @@ export async function freePort(): Promise<number> {
   const [low, high] = portRange;
   for (let left = portTries; left > 0; left--) {
     const port = low + Math.floor(Math.random() * (high - low));
-    if (given.has(port) || !(await isFree(port))) continue;
+    if (!isMemberPort(port) || given.has(port) || !(await isFree(port))) continue;
     given.add(port);
     return port;
   }

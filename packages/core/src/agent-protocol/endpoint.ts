@@ -1,0 +1,22 @@
+/** Where agents reach a member, and which agents it serves. */
+import { addressText, parseAddress } from "../kernel/address.ts";
+
+export const sessionPath = "/v1/agent";
+export const sessionAlpn = "aether-agent/1";
+
+/** The feature level that this build's agent reads, and the first one that had agents. */
+export const agentLevel = 3;
+export const agentLevelFirst = 3;
+export const agentLevelOldest = Math.max(agentLevelFirst, agentLevel - 2);
+
+export const agentPortOffset = 1_000;
+
+export const agentPortOf = (memberPort: number): number =>
+  memberPort + agentPortOffset <= 65_535 ? memberPort + agentPortOffset : memberPort - agentPortOffset;
+
+/** Throws on what is no address. */
+export function agentAddressOf(memberAddress: string): string {
+  const place = parseAddress(memberAddress);
+  if (place === null) throw new RangeError(`${memberAddress} is no address`);
+  return addressText({ host: place.host, port: agentPortOf(place.port) });
+}

@@ -1,0 +1,89 @@
+/**
+ * What an agent and a member say to each other: one table for each direction gives type and parser. They are plain checks and no Schema,
+ * because every heartbeat passes here and an agent does not load Effect.
+ */
+type Check<T> = (value: unknown) => value is T;
+type Fields = Readonly<Record<string, Check<unknown>>>;
+type Checked<F extends Fields> = { readonly [K in keyof F]: F[K] extends Check<infer T> ? T : never };
+type FrameIn<T extends Readonly<Record<string, Fields>>> = { [K in keyof T]: { readonly t: K } & Checked<T[K]> }[keyof T];
+
+const anything = (_value: unknown): _value is unknown => true;
+const text = (value: unknown) => typeof value === "string";
+const flag = (value: unknown) => typeof value === "boolean";
+const count = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
+const texts = (value: unknown): value is readonly string[] => Array.isArray(value) && value.every(text);
+const table = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === "object" && value !== null && !Array.isArray(value);
+const optional =
+  <T>(check: Check<T>) =>
+  (value: unknown): value is T | undefined =>
+    value === undefined || check(value);
+
+function struct<F extends Fields>(fields: F): Check<Checked<F>> {
+  const checks = Object.entries(fields);
+  return (value): value is Checked<F> => table(value) && checks.every(([name, check]) => check(value[name]));
+}
+
+const epoch = struct({ generation: count, index: count });
+const succession = { clusterId: text, generation: count, origins: texts, signature: text };
+
+const ofAgent = {
+  join: { secret: text, name: text, request: text },
+  hello: { level: count, version: text, boot: text },
+  beat: { n: count, telemetry: anything },
+  receipts: { stamp: struct({ epoch, boot: text, sequence: count }), states: table },
+  answer: { id: count, body: anything, fault: optional(text) },
+  leave: {},
+};
+
+const ofMember = {
+  joined: { name: text, clusterId: text, origin: text, generation: count, ca: text, certificate: text },
+  view: { epoch, level: count, whole: flag, things: table, removed: texts, refused: table },
+  confirmed: { n: count, lease: flag },
+  recorded: { sequence: count, things: texts },
+  certificate: { certificate: text, succession: optional(struct(succession)) },
+  ask: { id: count, topic: text, body: anything, withinMs: count },
+  refused: { reason: text, message: text, hint: text },
+};
+
+export type AgentFrame = FrameIn<typeof ofAgent>;
+export type MemberFrame = FrameIn<typeof ofMember>;
+export type Frame<T extends (AgentFrame | MemberFrame)["t"]> = Extract<AgentFrame | MemberFrame, { readonly t: T }>;
+export type Succession = Checked<typeof succession>;
+
+/** One end of a connection. Neither method throws, and after `close` nothing more arrives. */
+export interface Link {
+  send(text: string): void;
+  /** What was sent before is still delivered, if the network allows. */
+  close(): void;
+}
+
+export const agentFrameBytesMax = 256 * 1024;
+/** For first frames, which strangers send, and for heartbeats, whose telemetry is kept. */
+export const smallFrameBytesMax = 16 * 1024;
+export const memberFrameBytesMax = 16 * 1024 * 1024;
+export const receiptsMax = 100;
+
+/** `unknown`: a kind of a later release, to be ignored. */
+function parserOf<T extends Readonly<Record<string, Fields>>>(kinds: T): (frame: string) => FrameIn<T> | "unknown" | "malformed" {
+  const checks = new Map(Object.entries(kinds).map(([kind, fields]) => [kind, struct(fields)]));
+  return (frame) => {
+    let value: unknown;
+    try {
+      value = JSON.parse(frame);
+    } catch {
+      return "malformed";
+    }
+    if (!table(value) || !text(value["t"])) return "malformed";
+    const check = checks.get(value["t"]);
+    if (check === undefined) return "unknown";
+    return check(value) ? (value as FrameIn<T>) : "malformed";
+  };
+}
+
+export const parseAgentFrame = parserOf(ofAgent);
+export const parseMemberFrame = parserOf(ofMember);
+
+/** What the CA signs, with ECDSA and SHA-256; the signature is DER in base64. */
+export const successionStatement = ({ clusterId, generation, origins }: Omit<Succession, "signature">): string =>
+  ["aether/succession/v1", clusterId, generation, ...origins].join("\n");

@@ -1,0 +1,20 @@
+/** The times that agents and members of all releases count on, in milliseconds. */
+
+export const beatMs = 5_000;
+/** An agent whose heartbeat is not confirmed in this time dials another member. */
+export const confirmMs = 5_000;
+/** Between two reports of a member to the leader. */
+export const relayMs = 1_000;
+
+/** L, counted from sending the heartbeat. */
+export const leaseMs = 15_000;
+/** K: how long an agent may take to end its singletons. */
+export const stopMs = 10_000;
+/** ρ: how much faster or slower than real time a clock may run. */
+export const drift = 0.01;
+/** W: after so long on the leader's clock, the lease has run out and the work has ended on the slowest agent's. */
+export const leaseWaitMs = Math.ceil(((leaseMs + stopMs) * (1 + drift)) / (1 - drift));
+
+export const suspectedMs = beatMs + confirmMs + 2 * relayMs;
+/** Not below {@link leaseWaitMs}: `lost` promises that there is no lease. */
+export const lostMs = 30_000;

@@ -1,0 +1,116 @@
+/** The rules of agents that have a row: duty, labels, receipts, contact. */
+import { changedProfile, labelsMax } from "../agent-token/profile.ts";
+import { canonicalJson } from "../kernel/canonical-json.ts";
+import { reject, type Command, type Decide, type DecideContext, type Decision } from "../kernel/command.ts";
+import type { DomainEvent } from "../kernel/event.ts";
+import { isNewer } from "../kernel/view.ts";
+import { members } from "../node/state.ts";
+import { contactEvent, dutyWord } from "../node/transitions.ts";
+import * as commands from "./commands.ts";
+import * as events from "./events.ts";
+import { agents, dueOf, standingOf, type AgentRow } from "./state.ts";
+import { allows, isDrained } from "./transitions.ts";
+
+const nothing: Decision = { events: [] };
+const contactEvents = { reachable: events.AgentReturned, suspected: events.AgentSuspected, lost: events.AgentLost };
+
+export const agentRules = [
+  commands.ReportAgent.decidedBy(
+    withRow((row, { id, stamp, state }) => {
+      if (!isNewer(stamp, row.report?.stamp)) return reject("stale", `node ${id} has sent a newer receipt`);
+      return { events: [events.AgentReported.of(id, { stamp, state }), ...completed(id, row, state)] };
+    }),
+  ),
+  commands.LeaveAgent.decidedBy(
+    withRow((row, { id }) =>
+      row.duty === "shutting-down"
+        ? nothing
+        : { events: [events.AgentShutdownStarted.of(id, { forced: false, reason: "it asked to leave" })] },
+    ),
+  ),
+  commands.LabelAgent.decidedBy(
+    withRow((row, command) => {
+      const { id, remove = [] } = command;
+      if (row.key === null) return reject("not_ready", `node ${id} has not joined yet`, "label it when it has");
+      const changed = changedProfile(row.profile, command);
+      const labels = Object.entries(changed.labels).filter(([key]) => !remove.includes(key));
+      if (labels.length > labelsMax) return reject("too_large", `a node has at most ${labelsMax} labels`, "remove some first");
+      const profile = { ...changed, labels: Object.fromEntries(labels) };
+      return canonicalJson(profile) === canonicalJson(row.profile)
+        ? nothing
+        : { events: [events.AgentLabelled.of(id, { profile })] };
+    }),
+  ),
+  commands.DrainAgent.decidedBy(
+    withRow((row, { id, reason = "" }) => {
+      if (isDrained(row.duty)) return nothing;
+      if (row.revoked || !allows(row.duty, "AgentDrainStarted")) return illegal(id, row, "only a node on duty can be drained");
+      return { events: [events.AgentDrainStarted.of(id, { reason })] };
+    }),
+  ),
+  commands.UndrainAgent.decidedBy(
+    withRow((row, { id }) => {
+      if (row.revoked) return illegal(id, row, "it has to join again, with a new token");
+      if (row.duty === "on-duty") return nothing;
+      if (!isDrained(row.duty)) return illegal(id, row, "only a node that is draining or drained can be put back on duty");
+      return { events: [events.AgentDrainCancelled.of(id, {})] };
+    }),
+  ),
+  commands.ShutDownAgent.decidedBy(
+    withRow((row, { id, force = false, reason = "" }) => {
+      if (row.duty === "shutting-down") return nothing;
+      if (force && reason.trim() === "")
+        return reject("invalid", `node ${id}: a forced shutdown needs a reason`, "say why: it stays in the history");
+      const isActive = standingOf(row) === "active";
+      if (isActive && !force && row.duty !== "decommissioned")
+        return illegal(id, row, `drain it first: aether node drain ${id}; or use force and a reason`);
+      const started = events.AgentShutdownStarted.of(id, { forced: force, reason });
+      return {
+        events: isActive && row.contact !== "lost" ? [started] : [started, events.AgentLeft.of(id, { confirmed: false })],
+      };
+    }),
+  ),
+  commands.RevokeAgent.decidedBy(
+    withRow((row, { id, reason = "" }) => (row.revoked ? nothing : { events: [events.AgentRevoked.of(id, { reason })] })),
+  ),
+  commands.ExpireAgent.decidedBy((world, { id }, { at }) => {
+    const row = world.get(agents, id)?.row;
+    if (row === undefined || at < (dueOf(row) ?? Infinity)) return nothing;
+    return { events: [row.left ? events.AgentForgotten.of(id, {}) : events.AgentLeft.of(id, { confirmed: false })] };
+  }),
+  commands.RecordAgentContact.decidedBy((world, { contact, names, asOf }) => ({
+    events: [...new Set(names)].flatMap((name) => {
+      const row = world.get(agents, name)?.row;
+      const isStep =
+        row !== undefined && !row.left && row.contactIndex <= asOf && contactEvent(row.contact, contact) !== undefined;
+      return isStep ? [contactEvents[contact].of(name, {})] : [];
+    }),
+  })),
+];
+
+/** For an agent that has not left. An agent speaks only for itself, and only until it is revoked. */
+function withRow<C extends Command>(rule: (row: AgentRow, command: C, context: DecideContext) => Decision): Decide<C> {
+  return (world, command, context) => {
+    const { id } = command;
+    const row = world.get(agents, id)?.row;
+    if (row === undefined || row.left) {
+      const message = world.get(members, id) === undefined ? `there is no node ${id}` : `node ${id} is a member without an agent`;
+      return reject("not_found", message, "aether node list shows the nodes and their roles");
+    }
+    const { role, name } = context.actor;
+    if (role === "agent" && (name !== id || row.revoked))
+      return reject("forbidden", `agent ${name} may not speak for node ${id}`);
+    return rule(row, command, context);
+  };
+}
+
+/** The step of duty that a receipt proves. */
+function completed(id: string, row: AgentRow, { running, obeys }: events.Report): readonly DomainEvent[] {
+  if (row.duty === "joining") return [events.AgentAdmitted.of(id, {})];
+  if (running > 0 || obeys !== row.since.index) return [];
+  if (row.duty === "draining") return [events.AgentDrained.of(id, {})];
+  return row.duty === "shutting-down" ? [events.AgentLeft.of(id, { confirmed: true })] : [];
+}
+
+const illegal = (id: string, row: AgentRow, hint: string): Decision =>
+  reject("illegal_transition", `node ${id} is ${row.revoked ? "revoked" : dutyWord(row.duty)}`, hint);

@@ -1,0 +1,92 @@
+/** What happens to agents. */
+import * as Schema from "effect/Schema";
+import { TokenId } from "../agent-token/commands.ts";
+import { Sha256 } from "../agent-token/events.ts";
+import { Profile } from "../agent-token/profile.ts";
+import { defineEvent, type EventOf } from "../kernel/define.ts";
+import { Index, text } from "../kernel/fields.ts";
+import { reasonCharsMax } from "../node/events.ts";
+
+const first = { v: 1, level: 3 } as const;
+
+export const Reason = text(reasonCharsMax);
+export const Stamp = Schema.Struct({
+  epoch: Schema.Struct({ generation: Index, index: Index }),
+  boot: text(64),
+  sequence: Index,
+});
+const Things = Schema.Array(text(200)).check(Schema.isMaxLength(100));
+
+/** What an agent says of itself. */
+export const Report = Schema.Struct({
+  version: text(64),
+  level: Index,
+  /** How many things run on it. */
+  running: Index,
+  /** The first hundred that run and are not in its view. */
+  strays: Things,
+  /** The first hundred that need a higher level than it has. */
+  refused: Things,
+  /** Index of the entry that ordered the drain or shutdown which it carries out; null while it may carry work. */
+  obeys: Schema.NullOr(Index),
+});
+export type Report = typeof Report.Type;
+
+/** What a backup keeps of an agent. */
+export const Desired = Schema.Struct({
+  key: Schema.NullOr(Sha256),
+  profile: Profile,
+  duty: Schema.Literals(["on-duty", "drained", "gone"]),
+  reason: Reason,
+  revoked: Schema.Boolean,
+});
+export type Desired = typeof Desired.Type;
+
+/** The cluster's provider is to make a node of this name. */
+export const AgentExpected = defineEvent({ ...first, type: "AgentExpected", fields: {} });
+/** `key`: SHA-256 of its public key (DER). `address`: the IP address that it came from. */
+export const AgentJoined = defineEvent({
+  ...first,
+  type: "AgentJoined",
+  fields: { key: Sha256, token: TokenId, profile: Profile, address: text(64) },
+});
+export const AgentRestored = defineEvent({ ...first, type: "AgentRestored", fields: Desired.fields });
+export const AgentReported = defineEvent({ ...first, type: "AgentReported", fields: { stamp: Stamp, state: Report } });
+export const AgentAdmitted = defineEvent({ ...first, type: "AgentAdmitted", fields: {} });
+export const AgentLabelled = defineEvent({ ...first, type: "AgentLabelled", fields: { profile: Profile } });
+export const AgentDrainStarted = defineEvent({ ...first, type: "AgentDrainStarted", fields: { reason: Reason } });
+export const AgentDrained = defineEvent({ ...first, type: "AgentDrained", fields: {} });
+export const AgentDrainCancelled = defineEvent({ ...first, type: "AgentDrainCancelled", fields: {} });
+export const AgentShutdownStarted = defineEvent({
+  ...first,
+  type: "AgentShutdownStarted",
+  fields: { forced: Schema.Boolean, reason: Reason },
+});
+/** `confirmed`: it said itself that nothing runs on it. */
+export const AgentLeft = defineEvent({ ...first, type: "AgentLeft", fields: { confirmed: Schema.Boolean } });
+export const AgentRevoked = defineEvent({ ...first, type: "AgentRevoked", fields: { reason: Reason } });
+export const AgentForgotten = defineEvent({ ...first, type: "AgentForgotten", fields: {} });
+export const AgentSuspected = defineEvent({ ...first, type: "AgentSuspected", fields: {} });
+/** It holds no lease, and gets none before it has returned. */
+export const AgentLost = defineEvent({ ...first, type: "AgentLost", fields: {} });
+export const AgentReturned = defineEvent({ ...first, type: "AgentReturned", fields: {} });
+
+export const agentEvents = [
+  AgentExpected,
+  AgentJoined,
+  AgentRestored,
+  AgentReported,
+  AgentAdmitted,
+  AgentLabelled,
+  AgentDrainStarted,
+  AgentDrained,
+  AgentDrainCancelled,
+  AgentShutdownStarted,
+  AgentLeft,
+  AgentRevoked,
+  AgentForgotten,
+  AgentSuspected,
+  AgentLost,
+  AgentReturned,
+];
+export type AgentEvent = EventOf<(typeof agentEvents)[number]>;

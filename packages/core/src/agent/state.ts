@@ -1,0 +1,130 @@
+/** An agent: a name bound to a key. */
+import { lostMs, stopMs } from "../agent-protocol/times.ts";
+import { defaultProfile, type Profile } from "../agent-token/profile.ts";
+import type { EventContext } from "../kernel/event.ts";
+import type { Stamp } from "../kernel/view.ts";
+import type { Table } from "../kernel/world.ts";
+import type { Contact, Duty } from "../node/transitions.ts";
+import type { AgentEvent, Report } from "./events.ts";
+import { agentTransitions, allows, type DutyEvent } from "./transitions.ts";
+
+export interface AgentRow {
+  /** SHA-256 of its public key; null while it is expected. */
+  readonly key: string | null;
+  /** Id of the token that it joined with, and the IP address that it came from. */
+  readonly token: string | null;
+  readonly address: string | null;
+  /** Made by the cluster's provider, for `cluster scale --agents`. */
+  readonly managed: boolean;
+  readonly profile: Profile;
+  readonly duty: Duty;
+  /** The entry that ordered this duty. */
+  readonly since: { readonly index: number; readonly at: number };
+  /** Why it is drained, shut down or revoked. */
+  readonly reason: string;
+  readonly left: boolean;
+  readonly revoked: boolean;
+  readonly contact: Contact;
+  readonly contactIndex: number;
+  readonly report: { readonly stamp: Stamp; readonly state: Report } | null;
+  /** Until this time another boot may hold the lease of this name. */
+  readonly leaseFrom: number;
+}
+
+export type Standing = "expected" | "active" | "revoked" | "left";
+
+export function standingOf(row: AgentRow): Standing {
+  if (row.left) return "left";
+  if (row.revoked) return "revoked";
+  return row.key === null ? "expected" : "active";
+}
+
+/** While the row of an agent that left is there, a restore cannot bring its key back. */
+const leftKeptMs = 366 * 86_400_000;
+
+export const dueOf = ({ duty, since, left }: AgentRow): number | null =>
+  duty === "shutting-down" ? since.at + (left ? leftKeptMs : stopMs) : null;
+
+const ifActive = (key: (row: AgentRow) => string) => (row: AgentRow) => (standingOf(row) === "active" ? [key(row)] : []);
+
+export const agents: Table<AgentRow, "standing" | "contact" | "generation" | "managed"> = {
+  name: "agent",
+  indexes: {
+    standing: (row) => [standingOf(row)],
+    contact: ifActive((row) => row.contact),
+    generation: ifActive((row) => String(row.report?.stamp.epoch.generation ?? 0)),
+    managed: (row) => (row.managed && row.duty !== "shutting-down" ? ["staying"] : []),
+  },
+  due: dueOf,
+};
+
+const restoredDuty = { "on-duty": "on-duty", drained: "draining", gone: "shutting-down" } as const;
+const contactAfter = { AgentSuspected: "suspected", AgentLost: "lost", AgentReturned: "reachable" } as const;
+
+/** Throws on an event that the transition table does not allow: decide must not have made it. */
+export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, context: EventContext): AgentRow | undefined {
+  if (event.type === "AgentExpected") return { ...fresh(row, context), managed: true };
+  if (event.type === "AgentJoined") {
+    const { key, token, profile, address } = event;
+    return { ...fresh(row, context), key, token, profile, address, managed: row !== undefined && row.managed && !row.left };
+  }
+  if (event.type === "AgentRestored") {
+    const { key, profile, duty, reason, revoked } = event;
+    return { ...fresh(row, context), key, profile, duty: restoredDuty[duty], reason, revoked, left: duty === "gone" };
+  }
+  if (row === undefined) throw new Error(`${event.type} of agent ${event.id}, which does not exist`);
+  const since = { index: context.index, at: context.at };
+  switch (event.type) {
+    case "AgentReported": {
+      const leaseFrom = row.report?.stamp.boot === event.stamp.boot ? row.leaseFrom : leaseAfter(row, context.at);
+      return { ...row, report: { stamp: event.stamp, state: event.state }, leaseFrom };
+    }
+    case "AgentLabelled":
+      return { ...row, profile: event.profile };
+    case "AgentAdmitted":
+      return { ...step(row, event.type), contact: row.contact === "unknown" ? "reachable" : row.contact };
+    case "AgentDrainStarted":
+    case "AgentShutdownStarted":
+      return { ...step(row, event.type), since, reason: event.reason };
+    case "AgentDrained":
+      return step(row, event.type);
+    case "AgentDrainCancelled":
+      return { ...step(row, event.type), since, reason: "" };
+    case "AgentLeft":
+      return { ...step(row, event.type), left: true };
+    case "AgentRevoked":
+      return { ...row, revoked: true, reason: event.reason };
+    case "AgentSuspected":
+    case "AgentLost":
+    case "AgentReturned":
+      return { ...row, contact: contactAfter[event.type], contactIndex: context.index };
+    case "AgentForgotten":
+      return undefined;
+  }
+}
+
+function step(row: AgentRow, event: DutyEvent): AgentRow {
+  if (!allows(row.duty, event)) throw new Error(`${event} is not legal for an agent that is ${row.duty}`);
+  return { ...row, duty: agentTransitions[event].to };
+}
+
+/** When somebody else may have the lease of this row's boot. */
+const leaseAfter = (row: AgentRow, at: number): number =>
+  row.report === null || row.contact === "lost" ? row.leaseFrom : at + lostMs;
+
+const fresh = (before: AgentRow | undefined, { index, at }: EventContext): AgentRow => ({
+  key: null,
+  token: null,
+  address: null,
+  managed: false,
+  profile: defaultProfile,
+  duty: "joining",
+  since: { index, at },
+  reason: "",
+  left: false,
+  revoked: false,
+  contact: "unknown",
+  contactIndex: index,
+  report: null,
+  leaseFrom: before === undefined ? 0 : leaseAfter(before, at),
+});

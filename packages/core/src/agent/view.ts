@@ -1,0 +1,25 @@
+/** What an agent is told of itself. */
+import type { Profile } from "../agent-token/profile.ts";
+import type { NounView } from "../kernel/view.ts";
+import type { Duty } from "../node/transitions.ts";
+import { ReportAgent } from "./commands.ts";
+import type { AgentRow } from "./state.ts";
+
+export interface OwnView extends Profile {
+  readonly duty: Duty;
+  /** Index of the entry that ordered the duty. */
+  readonly since: number;
+  /** The boot that gets the lease. */
+  readonly boot: string | null;
+}
+
+export const agentView: NounView<AgentRow> = {
+  to: "self",
+  render: ({ profile, duty, since, report }): OwnView => ({
+    ...profile,
+    duty,
+    since: since.index,
+    boot: report?.stamp.boot ?? null,
+  }),
+  receipt: ReportAgent.type,
+};

@@ -1,0 +1,17 @@
+/** The noun `generation`. */
+import { defineNoun } from "../kernel/noun.ts";
+import { generationController } from "./controller.ts";
+import { generationRules } from "./decide.ts";
+import { generationEvents } from "./events.ts";
+import { generationBackup } from "./restore.ts";
+import { evolveGeneration, generations } from "./state.ts";
+
+export const generation = defineNoun({
+  ...generations,
+  events: generationEvents,
+  commands: generationRules,
+  evolve: evolveGeneration,
+  controller: generationController,
+  view: { to: "all", render: ({ settled }) => ({ settled }) },
+  backup: generationBackup,
+});

@@ -1,0 +1,35 @@
+/** What agents get of a noun, and how they report back. The rules are in docs/internals/agents.md. */
+
+/** Makes an older order void. The generation rises when a cluster goes on under another id, where indexes start again. */
+export interface Epoch {
+  readonly generation: number;
+  readonly index: number;
+}
+
+/** Orders the receipts of one agent. `sequence` grows within a boot. */
+export interface Stamp {
+  readonly epoch: Epoch;
+  readonly boot: string;
+  readonly sequence: number;
+}
+
+export interface NounView<R = unknown> {
+  /** Who gets a thing: every agent, the agent whose name is its id, or those that an index of the noun names. */
+  readonly to: "all" | "self" | { readonly index: string };
+  /** The feature level that an agent needs for this row. An older agent gets only the thing's name. Default: any level. */
+  needs?(row: R): number;
+  /** JSON for an agent of this level, without secrets. Undefined: the thing is in no view. */
+  render(row: R, level: number): unknown;
+  /** Type of the command `{id, stamp, state}` that records a receipt. The agent is its actor. */
+  readonly receipt?: string;
+}
+
+/** Negative when `a` is older. */
+export const compareEpochs = (a: Epoch, b: Epoch): number => a.generation - b.generation || a.index - b.index;
+
+/** Boots have no order: a receipt of another boot must come with a higher epoch, which only the living boot can get. */
+export function isNewer(stamp: Stamp, than: Stamp | undefined): boolean {
+  if (than === undefined) return true;
+  const order = compareEpochs(stamp.epoch, than.epoch);
+  return order > 0 || (order === 0 && stamp.boot === than.boot && stamp.sequence > than.sequence);
+}

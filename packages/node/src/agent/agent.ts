@@ -1,0 +1,215 @@
+/** An agent: it stores each view, hands it to the node's work, and reports what came of it. The rules are in docs/internals/agents.md. */
+import { agentFrameBytesMax, successionStatement, type Frame, type MemberFrame } from "@aether/core/agent-protocol/frames";
+import type { Report } from "@aether/core/agent/events";
+import { compareEpochs, type Epoch } from "@aether/core/kernel/view";
+import type { AgentIdentity, AgentPorts, Ending, Orders, View } from "./ports.ts";
+import { Receipts } from "./receipts.ts";
+import { Uplink } from "./uplink.ts";
+import { emptyView, memberAddresses, nextView, ordersOf, ownView } from "./view.ts";
+
+/** A lease counts only together with the view that came before it. */
+interface Knowledge {
+  readonly identity: AgentIdentity;
+  readonly view: View;
+  readonly leaseUntil: number;
+}
+
+const saveAgainMs = 1_000;
+/** Between two claims of a name whose row has another boot. Longer than a lease takes to change hands. */
+const claimMs = 120_000;
+const namedMax = 100;
+
+export class Agent {
+  readonly #p: AgentPorts;
+  readonly #uplink: Uplink;
+  readonly #receipts: Receipts;
+  /** What it was told, and how much of that is on disk. It acts on the second. */
+  #told: Knowledge;
+  #stored: Knowledge;
+  #saving = false;
+  #saveFault = "";
+  #sessionEpoch: Epoch = emptyView.epoch;
+  #claimedAt: number;
+  #leaving = false;
+  #stopped = false;
+
+  /** `view`: the one that was saved last, if any. */
+  constructor(ports: AgentPorts, identity: AgentIdentity, view: View = emptyView) {
+    this.#p = ports;
+    this.#told = this.#stored = { identity, view, leaseUntil: 0 };
+    this.#claimedAt = ports.clock.now();
+    this.#receipts = new Receipts(ports);
+    this.#uplink = new Uplink(ports, {
+      identity: () => this.#told.identity,
+      addresses: () => [...new Set([...this.#told.identity.addresses, ...memberAddresses(this.#told.view)])],
+      onFrame: (frame, clusterId) => this.#receive(frame, clusterId),
+      onConfirmed: (leaseUntil) => this.#confirmed(leaseUntil),
+    });
+  }
+
+  /** What it acts on. */
+  get orders(): Orders {
+    const { identity, view, leaseUntil } = this.#stored;
+    return this.#told.identity.ended === undefined
+      ? ordersOf(view, identity.name, leaseUntil)
+      : { view, carries: false, settled: true, leaseUntil: 0 };
+  }
+
+  /** `member`: the address of its session, or null. `fault`: why the last one ended. */
+  get session(): { readonly member: string | null; readonly fault: string } {
+    return { member: this.#uplink.member, fault: this.#uplink.fault };
+  }
+
+  start(): void {
+    if (this.#stored.identity.ended === undefined) this.#uplink.start();
+    this.#act();
+  }
+
+  /** Ends the session. The work goes on. */
+  stop(): void {
+    this.#stopped = true;
+    this.#uplink.stop();
+  }
+
+  /** Asks the cluster to let it go, until `onEnd` is called. */
+  leave(): void {
+    this.#leaving = true;
+    this.#uplink.send({ t: "leave" });
+  }
+
+  /** Sends the states that the cluster does not have yet. */
+  report(): void {
+    const { identity, view } = this.#stored;
+    if (this.#uplink.member === null || compareEpochs(view.epoch, this.#sessionEpoch) < 0) return;
+    const { running = [], states = {} } = this.#p.work?.observe() ?? {};
+    const isInView = (thing: string): boolean => Object.hasOwn(view.things, thing);
+    const own: Report = {
+      version: this.#p.version,
+      level: this.#p.level,
+      running: running.length,
+      strays: running.filter((thing) => !isInView(thing)).slice(0, namedMax),
+      refused: view.refused.slice(0, namedMax),
+      obeys: this.orders.carries ? null : (ownView(view, identity.name)?.since ?? null),
+    };
+    // Its own comes last: it may complete a drain or settle a generation, which takes the others for known.
+    const all = [...Object.entries(states).filter(([thing]) => isInView(thing)), [`agent/${identity.name}`, own] as const];
+    const frame = this.#receipts.next(view.epoch, Object.fromEntries(all));
+    if (frame !== null) this.#uplink.send(frame);
+  }
+
+  #receive(frame: MemberFrame, clusterId: string): void {
+    if (frame.t === "view") this.#takeView(frame);
+    else if (frame.t === "certificate") this.#takeCertificate(frame, clusterId);
+    else if (frame.t === "ask") void this.#answer(frame);
+    else if (frame.t === "refused" && (frame.reason === "left" || frame.reason === "revoked"))
+      this.#end(frame.reason, frame.message);
+    else if (frame.t === "recorded") {
+      this.#receipts.recorded(frame);
+      this.report();
+    }
+  }
+
+  #takeView(frame: Frame<"view">): void {
+    const { view } = this.#told;
+    if (compareEpochs(frame.epoch, view.epoch) < 0)
+      return this.#uplink.drop(
+        `its epoch ${epochText(frame.epoch)} is older than ${epochText(view.epoch)}, which this agent has seen`,
+      );
+    if (this.#uplink.member === null) {
+      if (!frame.whole) return this.#uplink.drop("its first view is not whole");
+      this.#sessionEpoch = frame.epoch;
+      this.#receipts.restart();
+    }
+    this.#learn({ view: nextView(view, frame) });
+  }
+
+  #takeCertificate({ certificate, succession }: Frame<"certificate">, clusterId: string): void {
+    const { identity, view } = this.#told;
+    if (clusterId === identity.clusterId) {
+      this.#p.log.info("certificate-renewed", {});
+      return this.#learn({ identity: { ...identity, certificate } });
+    }
+    const follows =
+      succession?.clusterId === clusterId &&
+      succession.origins.includes(identity.origin) &&
+      succession.generation > Math.max(identity.generation, view.epoch.generation) &&
+      this.#p.isSignedBy(identity.ca, successionStatement(succession), succession.signature);
+    if (!follows) return this.#uplink.drop(`its cluster ${clusterId} is no successor of this agent's`);
+    this.#p.log.warn("new-cluster", { from: identity.clusterId, to: clusterId, generation: succession.generation });
+    this.#learn({ identity: { ...identity, certificate, clusterId, generation: succession.generation } });
+  }
+
+  #confirmed(leaseUntil: number): void {
+    const { identity, view } = this.#told;
+    const now = this.#p.clock.now();
+    if (ownView(view, identity.name)?.boot === this.#p.boot) this.#claimedAt = now;
+    if (now - this.#claimedAt >= claimMs) {
+      this.#p.log.warn("name-shared", {
+        why: "another machine runs with this agent's key; revoke the node, and join each machine by itself",
+      });
+      this.#claimedAt = now;
+      this.#receipts.forget(`agent/${identity.name}`);
+    }
+    if (this.#leaving) this.leave();
+    this.#receipts.retry();
+    this.#learn({ leaseUntil: Math.max(leaseUntil, this.#told.leaseUntil) });
+  }
+
+  async #answer({ id, topic, body, withinMs }: Frame<"ask">): Promise<void> {
+    const session = this.#sessionEpoch;
+    let answer: Frame<"answer">;
+    try {
+      const respond = this.#p.topics.get(topic);
+      if (respond === undefined) throw new Error(`version ${this.#p.version} does not know the question ${topic}`);
+      answer = { t: "answer", id, body: await respond(body, withinMs), fault: undefined };
+      if (Buffer.byteLength(JSON.stringify(answer)) > agentFrameBytesMax) throw new Error("the answer is too large");
+    } catch (error) {
+      answer = { t: "answer", id, body: undefined, fault: messageOf(error) };
+    }
+    // In another session the id means another question.
+    if (session === this.#sessionEpoch) this.#uplink.send(answer);
+  }
+
+  #end(ended: Ending, why: string): void {
+    this.#p.log.warn(ended, { why });
+    this.#uplink.stop();
+    this.#learn({ identity: { ...this.#told.identity, ended } });
+    this.#p.work?.obey(this.orders);
+  }
+
+  #learn(news: Partial<Knowledge>): void {
+    this.#told = { ...this.#told, ...news };
+    if (!this.#saving) void this.#save();
+  }
+
+  /** A disk that takes nothing freezes the orders, and the lease runs out. */
+  async #save(): Promise<void> {
+    this.#saving = true;
+    while (this.#stored !== this.#told && !this.#stopped) {
+      const next = this.#told;
+      try {
+        if (next.identity !== this.#stored.identity) await this.#p.saveIdentity(next.identity);
+        if (next.view !== this.#stored.view) await this.#p.saveView(next.view);
+      } catch (error) {
+        if (messageOf(error) !== this.#saveFault) this.#p.log.warn("not-saved", { why: messageOf(error) });
+        this.#saveFault = messageOf(error);
+        await new Promise<void>((resume) => this.#p.clock.after(saveAgainMs, resume));
+        continue;
+      }
+      [this.#stored, this.#saveFault] = [next, ""];
+      if (!this.#stopped) this.#act();
+    }
+    this.#saving = false;
+  }
+
+  #act(): void {
+    this.#p.work?.obey(this.orders);
+    const { ended } = this.#stored.identity;
+    if (ended === undefined) return this.report();
+    this.stop();
+    this.#p.onEnd(ended);
+  }
+}
+
+const epochText = ({ generation, index }: Epoch): string => `${generation}/${index}`;
+const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -1,0 +1,78 @@
+/** An agent's connections: TLS first, then a check of the server, and only then the websocket. */
+import { X509Certificate, type KeyObject } from "node:crypto";
+import { connect, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
+import { sessionAlpn, sessionPath } from "@aether/core/agent-protocol/endpoint";
+import { memberFrameBytesMax, type Link } from "@aether/core/agent-protocol/frames";
+import { parseAddress } from "@aether/core/kernel/address";
+import { WebSocket } from "ws";
+import { clusterOfMember } from "./keys.ts";
+import type { AgentPorts, DialEvents } from "./ports.ts";
+
+/** The id of the server's cluster, or why it is not believed. */
+export type ServerCheck = (socket: TLSSocket) => string | Error;
+
+/** For the holder of this private key. */
+export function makeDial(key: string): AgentPorts["dial"] {
+  let parsed: { readonly cert: string; readonly context: SecureContext; readonly caKey: KeyObject } | undefined;
+  return (address, { ca, certificate: cert }, events) => {
+    // An empty `ca` keeps the system's authorities from being loaded, and the CA from being sent along.
+    if (parsed?.cert !== cert)
+      parsed = {
+        cert,
+        context: createSecureContext({ ca: [], cert, key, minVersion: "TLSv1.3" }),
+        caKey: new X509Certificate(ca).publicKey,
+      };
+    const { context, caKey } = parsed;
+    const check: ServerCheck = (socket) => {
+      const shown = socket.getPeerX509Certificate();
+      return (shown && clusterOfMember(shown, caKey)) ?? new Error("the server is no member of this cluster");
+    };
+    return openLink(address, context, check, events);
+  };
+}
+
+export function openLink(address: string, secureContext: SecureContext, check: ServerCheck, events: DialEvents): Link {
+  const { host, port } = parseAddress(address) ?? { host: "invalid", port: 1 };
+  // `check` replaces OpenSSL's verdict, which would go by this machine's clock. "http/1.1" lets a member's API port show who it is.
+  const socket = connect({ host, port, secureContext, rejectUnauthorized: false, ALPNProtocols: [sessionAlpn, "http/1.1"] });
+  let websocket: WebSocket | undefined;
+  let open = true;
+  const close = (): void => {
+    open = false;
+    socket.destroy();
+  };
+  const fail = (why: string): void => {
+    if (!open) return;
+    close();
+    events.onClose(why);
+  };
+  socket.on("error", (error: NodeJS.ErrnoException) => websocket === undefined && fail(causeOf(error)));
+  socket.once("secureConnect", () => {
+    const clusterId = check(socket);
+    if (clusterId instanceof Error) return fail(clusterId.message);
+    if (socket.alpnProtocol !== sessionAlpn) return fail("this is not the member's port for agents");
+    socket.setNoDelay();
+    websocket = new WebSocket(`wss://member${sessionPath}`, {
+      createConnection: () => socket,
+      perMessageDeflate: false,
+      maxPayload: memberFrameBytesMax,
+    });
+    websocket.on("open", () => open && events.onOpen(clusterId));
+    websocket.on("message", (data: Buffer, isBinary) => open && !isBinary && events.onFrame(data.toString()));
+    websocket.on("error", (error) => fail(causeOf(error)));
+    websocket.on("close", () => fail("the member closed the connection"));
+  });
+  return { send: (text) => websocket?.readyState === WebSocket.OPEN && websocket.send(text), close };
+}
+
+const causes: Readonly<Record<string, string>> = {
+  ECONNREFUSED: "nothing listens there",
+  ECONNRESET: "the connection was reset",
+  ENOTFOUND: "the host name is unknown",
+  EAI_AGAIN: "the host name cannot be looked up",
+  EHOSTUNREACH: "there is no route to the host",
+  ENETUNREACH: "there is no route to the host",
+};
+
+const causeOf = ({ code = "", message }: NodeJS.ErrnoException): string =>
+  causes[code] ?? (code.startsWith("ERR_SSL") ? `the TLS handshake failed (${code})` : message);

@@ -1,0 +1,61 @@
+/** An agent's key and tokens, and how it knows a member. All keys and certificates are PEM. */
+import {
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  randomBytes,
+  verify,
+  webcrypto,
+  X509Certificate,
+  type KeyObject,
+} from "node:crypto";
+import { tokenText } from "@aether/core/agent-protocol/token";
+
+export const makeKey = (): string =>
+  generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" }).toString();
+
+const sha256 = (data: string | Uint8Array): string => createHash("sha256").update(data).digest("hex");
+
+/** What an agent's row holds of its key. */
+export const keyDigest = (publicKey: KeyObject): string => sha256(publicKey.export({ type: "spki", format: "der" }));
+export const pinOf = (ca: X509Certificate): string => keyDigest(ca.publicKey).slice(0, 32);
+export const secretHash = (secret: string): string => sha256(secret);
+
+/** `text` is for the box, `hash` for the command `CreateAgentToken`. */
+export function makeToken(
+  clusterId: string,
+  ca: string,
+  secret = randomBytes(16).toString("hex"),
+): { readonly text: string; readonly hash: string } {
+  return { text: tokenText({ clusterId, pin: pinOf(new X509Certificate(ca)), secret }), hash: secretHash(secret) };
+}
+
+export const isSignedBy = (ca: string, statement: string, signature: string): boolean =>
+  verify("sha256", Buffer.from(statement), new X509Certificate(ca).publicKey, Buffer.from(signature, "base64"));
+
+/** The cluster id of a member's certificate that this CA signed; null for any other certificate. Dates are not judged. */
+export function clusterOfMember(certificate: X509Certificate, caKey: KeyObject): string | null {
+  if (!certificate.verify(caKey)) return null;
+  return /^URI:aether:\/\/([0-9a-f]{32})\/member\//.exec(certificate.subjectAltName ?? "")?.[1] ?? null;
+}
+
+/** PKCS#10. The library is loaded only for a join. */
+export async function certificateRequest(key: string, name: string): Promise<string> {
+  await import("reflect-metadata");
+  const x509 = await import("@peculiar/x509");
+  const curve = { name: "ECDSA", namedCurve: "P-256" };
+  const { subtle } = webcrypto;
+  const keys = {
+    privateKey: await subtle.importKey("pkcs8", createPrivateKey(key).export({ type: "pkcs8", format: "der" }), curve, false, [
+      "sign",
+    ]),
+    publicKey: await subtle.importKey("spki", createPublicKey(key).export({ type: "spki", format: "der" }), curve, true, [
+      "verify",
+    ]),
+  };
+  const signingAlgorithm = { name: "ECDSA", hash: "SHA-256" };
+  return (await x509.Pkcs10CertificateRequestGenerator.create({ name: [{ CN: [name] }], keys, signingAlgorithm })).toString(
+    "pem",
+  );
+}

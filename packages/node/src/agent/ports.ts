@@ -1,0 +1,85 @@
+/** What an agent keeps, and what it needs of its machine. The process and the simulator differ only in these. */
+import type { Link } from "@aether/core/agent-protocol/frames";
+import type { Epoch } from "@aether/core/kernel/view";
+
+/** Who the agent is. Its private key is the dialler's. */
+export interface AgentIdentity {
+  readonly name: string;
+  readonly clusterId: string;
+  /** The cluster in which its line began, and the generation in which it came to `clusterId`. */
+  readonly origin: string;
+  readonly generation: number;
+  /** PEM. */
+  readonly ca: string;
+  readonly certificate: string;
+  /** Agent ports that a person named, "host:port". They are dialled besides those of the view. */
+  readonly addresses: readonly string[];
+  /** Why it is no agent any more. */
+  readonly ended?: Ending;
+}
+
+export type Ending = "left" | "revoked";
+
+export interface View {
+  readonly epoch: Epoch;
+  /** By "noun/id". */
+  readonly things: Readonly<Record<string, unknown>>;
+  /** Things that need a newer agent. `things` has their last readable form, if there was one. */
+  readonly refused: readonly string[];
+}
+
+export interface Orders {
+  readonly view: View;
+  /** False when the node is drained, leaves or is revoked: all work is to end. */
+  readonly carries: boolean;
+  /** False after a recovery, until the cluster knows what runs: nothing may be started, stopped or deleted because of the view. */
+  readonly settled: boolean;
+  /** Singletons may start and run until this time of the agent's clock, and must have ended `stopMs` later. 0: this process has had no lease. */
+  readonly leaseUntil: number;
+}
+
+/** What runs on the node. It calls `Agent.report` when `observe` would give something new. No method may throw. */
+export interface Work {
+  obey(orders: Orders): void;
+  /** Things ("noun/id") that run or are being started, and the newest state of each thing that has receipts. */
+  observe(): { readonly running: readonly string[]; readonly states: Readonly<Record<string, unknown>> };
+}
+
+export interface AgentClock {
+  /** Milliseconds since the boot, suspend included. */
+  now(): number;
+  /** Returns the canceller. */
+  after(ms: number, f: () => void): () => void;
+}
+
+/** None is called from inside `dial`, and none after `Link.close`. */
+export interface DialEvents {
+  /** The server has proven to be a member under the agent's CA, of the cluster with this id. */
+  onOpen(clusterId: string): void;
+  onFrame(text: string): void;
+  onClose(why: string): void;
+}
+
+export interface AgentPorts {
+  readonly version: string;
+  readonly level: number;
+  /** The kernel's boot id. */
+  readonly boot: string;
+  readonly clock: AgentClock;
+  /** Uniform in [0, 1). */
+  readonly random: () => number;
+  readonly dial: (address: string, identity: AgentIdentity, events: DialEvents) => Link;
+  readonly isSignedBy: (ca: string, statement: string, signature: string) => boolean;
+  /** Both resolve when it is durable. Neither is called again before that. */
+  readonly saveIdentity: (identity: AgentIdentity) => Promise<void>;
+  readonly saveView: (view: View) => Promise<void>;
+  /** The newest sample, as JSON of at most 15 KiB; it must not wait for a sensor. */
+  readonly telemetry: () => unknown;
+  /** Answers to questions, by topic. */
+  readonly topics: ReadonlyMap<string, (body: unknown, withinMs: number) => unknown>;
+  /** Without it the node runs nothing. */
+  readonly work?: Work;
+  readonly log: Record<"info" | "warn", (event: string, fields: Record<string, string | number>) => void>;
+  /** The agent has stopped for good. */
+  readonly onEnd: (ending: Ending) => void;
+}

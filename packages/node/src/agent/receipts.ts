@@ -1,0 +1,71 @@
+/** Which states the cluster has recorded. One frame is under way at a time, and it holds each thing's newest state. */
+import { agentFrameBytesMax, receiptsMax, type Frame } from "@aether/core/agent-protocol/frames";
+import type { Epoch } from "@aether/core/kernel/view";
+import type { AgentPorts } from "./ports.ts";
+
+const statesBytesMax = agentFrameBytesMax - 1024;
+
+export class Receipts {
+  readonly #p: Pick<AgentPorts, "boot" | "clock">;
+  /** States as JSON, by thing. */
+  readonly #recorded = new Map<string, string>();
+  #sent: ReadonlyMap<string, string> | null = null;
+  /** Not recorded; they wait for {@link retry}, so that they neither spin nor hold up others. */
+  readonly #failed = new Set<string>();
+  #sequence = 0;
+  #generation = 0;
+
+  constructor(p: Pick<AgentPorts, "boot" | "clock">) {
+    this.#p = p;
+  }
+
+  /** The frame to send now, if any. */
+  next(epoch: Epoch, states: Readonly<Record<string, unknown>>): Frame<"receipts"> | null {
+    if (this.#sent !== null) return null;
+    if (epoch.generation !== this.#generation) this.#recorded.clear();
+    this.#generation = epoch.generation;
+    for (const thing of this.#recorded.keys()) if (!Object.hasOwn(states, thing)) this.#recorded.delete(thing);
+    const sent = new Map<string, string>();
+    let room = statesBytesMax;
+    for (const [thing, state] of Object.entries(states)) {
+      const text = JSON.stringify(state);
+      if (text === this.#recorded.get(thing) || this.#failed.has(thing)) continue;
+      const bytes = Buffer.byteLength(`"${thing}":${text},`);
+      if (bytes > room || sent.size === receiptsMax) continue;
+      room -= bytes;
+      sent.set(thing, text);
+      // If the answer is lost, nobody knows which of the two states the row has.
+      this.#recorded.delete(thing);
+    }
+    if (sent.size === 0) return null;
+    this.#sent = sent;
+    // The clock carries the sequence over a restart of the process.
+    this.#sequence = Math.max(this.#sequence + 1, Math.floor(this.#p.clock.now()));
+    const stamp = { epoch, boot: this.#p.boot, sequence: this.#sequence };
+    return { t: "receipts", stamp, states: Object.fromEntries([...sent.keys()].map((thing) => [thing, states[thing]])) };
+  }
+
+  recorded({ sequence, things }: Frame<"recorded">): void {
+    if (sequence !== this.#sequence) return;
+    for (const [thing, text] of this.#sent ?? []) {
+      if (things.includes(thing)) this.#recorded.set(thing, text);
+      else this.#failed.add(thing);
+    }
+    this.#sent = null;
+  }
+
+  retry(): void {
+    this.#failed.clear();
+  }
+
+  /** Sends the thing's state again although it was recorded. */
+  forget(thing: string): void {
+    this.#recorded.delete(thing);
+  }
+
+  /** A new session knows nothing of the frame under way. */
+  restart(): void {
+    this.#sent = null;
+    this.retry();
+  }
+}

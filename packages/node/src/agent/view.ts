@@ -1,0 +1,32 @@
+/** The agent's view: how frames change it, and what the agent itself reads in it. */
+import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
+import type { Frame } from "@aether/core/agent-protocol/frames";
+import type { OwnView } from "@aether/core/agent/view";
+import type { Orders, View } from "./ports.ts";
+
+export const emptyView: View = { epoch: { generation: 0, index: 0 }, things: {}, refused: [] };
+
+export function nextView(before: View, frame: Frame<"view">): View {
+  const refused = Object.keys(frame.refused);
+  const replaced = new Set([...frame.removed, ...Object.keys(frame.things)]);
+  const stays = (thing: string): boolean => (frame.whole ? Object.hasOwn(frame.refused, thing) : !replaced.has(thing));
+  return {
+    epoch: { generation: frame.epoch.generation, index: frame.epoch.index },
+    things: { ...Object.fromEntries(Object.entries(before.things).filter(([thing]) => stays(thing))), ...frame.things },
+    refused: [...new Set([...before.refused.filter(stays), ...refused])].toSorted(),
+  };
+}
+
+export const ownView = (view: View, name: string): OwnView | undefined => view.things[`agent/${name}`] as OwnView | undefined;
+
+/** The members' agent ports. */
+export const memberAddresses = ({ things }: View): readonly string[] =>
+  Object.entries(things).flatMap(([thing, value]) =>
+    thing.startsWith("node/") ? [agentAddressOf((value as { readonly address: string }).address)] : [],
+  );
+
+export function ordersOf(view: View, name: string, leaseUntil: number): Orders {
+  const duty = ownView(view, name)?.duty;
+  const generation = view.things["generation/current"] as { readonly settled: boolean } | undefined;
+  return { view, carries: duty === "on-duty" || duty === "joining", settled: generation?.settled === true, leaseUntil };
+}

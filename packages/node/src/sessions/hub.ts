@@ -1,0 +1,253 @@
+/** A member's agents: it serves them from its own applied world. The rules are in docs/internals/agents.md. */
+import { agentLevel } from "@aether/core/agent-protocol/endpoint";
+import { parseAgentFrame, smallFrameBytesMax, type AgentFrame, type Frame, type Link } from "@aether/core/agent-protocol/frames";
+import { lostMs, relayMs } from "@aether/core/agent-protocol/times";
+import { LeaveAgent } from "@aether/core/agent/commands";
+import { agents } from "@aether/core/agent/state";
+import { currentGeneration, generationId, generations } from "@aether/core/generation/state";
+import type { Epoch } from "@aether/core/kernel/view";
+import { isOutdated, join, levelRefusal, noGeneration, renew, rowRefusal } from "./admission.ts";
+import { certificateDays, deadlineMs, type AgentCertificate, type SessionPorts } from "./ports.ts";
+import { Questions } from "./questions.ts";
+import { isPlausible, record } from "./receipts.ts";
+import { Relay } from "./relay.ts";
+import { refuse, send, type Refusal, type Session } from "./session.ts";
+import { Views } from "./views.ts";
+
+/** What the transport tells the hub of one connection. */
+export interface Accepted {
+  onFrame(text: string): void;
+  onClose(): void;
+}
+
+interface Connection {
+  /** Closing it also makes the hub forget it. */
+  readonly link: Link;
+  readonly certificate: AgentCertificate | null;
+  readonly address: string;
+  session: Session | "silent" | "greeted";
+  /** The tick of its last frame, and how many came in it. */
+  tick: number;
+  frames: number;
+}
+
+const firstFrameTicks = 5;
+const silentTicks = lostMs / relayMs;
+const framesPerTickMax = 1_000;
+const thirdOfLifeMs = (certificateDays * 86_400_000) / 3;
+const renewAgainMs = 600_000;
+const generationThing = `${generations.name}/${generationId}`;
+
+const violation = (message: string): Refusal => ({ reason: "invalid", message, hint: "" });
+
+export class Hub {
+  readonly questions: Questions;
+  readonly #p: SessionPorts;
+  readonly #connections = new Set<Connection>();
+  readonly #sessions = new Map<string, Session>();
+  readonly #views: Views;
+  readonly #relay: Relay;
+  readonly #unsubscribe: () => void;
+  #cancelTick: () => void;
+  #tick = 0;
+  /** Of the views in open sessions. */
+  #epoch: Epoch = { generation: 0, index: 0 };
+
+  /** Starts at once. */
+  constructor(p: SessionPorts) {
+    this.#p = p;
+    this.#views = new Views(p.store.world, p.registry.nouns, this.#sessions);
+    this.#relay = new Relay(p, (session, n, granted) => this.#confirm(session, n, granted));
+    this.questions = new Questions(p.timers, this.#sessions);
+    this.#unsubscribe = p.store.onApplied((changed, applied) => this.#applied(changed, applied));
+    this.#cancelTick = p.timers.after(relayMs, () => this.#onTick());
+  }
+
+  get sessions(): number {
+    return this.#sessions.size;
+  }
+
+  /** `certificate` is null for a box that has none yet. `address`: its IP address. */
+  accept(transport: Link, certificate: AgentCertificate | null, address: string): Accepted {
+    const link: Link = {
+      send: (text) => this.#connections.has(connection) && transport.send(text),
+      close: () => this.#forget(connection) && transport.close(),
+    };
+    const connection: Connection = { link, certificate, address, session: "silent", tick: this.#tick, frames: 0 };
+    this.#connections.add(connection);
+    return { onFrame: (text) => this.#receive(connection, text), onClose: () => this.#forget(connection) };
+  }
+
+  stop(): void {
+    this.#unsubscribe();
+    this.#cancelTick();
+    for (const { link } of this.#connections) link.close();
+  }
+
+  #receive(connection: Connection, text: string): void {
+    if (!this.#connections.has(connection)) return;
+    const { link, session } = connection;
+    connection.frames = connection.tick === this.#tick ? connection.frames + 1 : 1;
+    connection.tick = this.#tick;
+    if (connection.frames > framesPerTickMax) return refuse(link, violation("too many frames"));
+    const isSmall = text.length <= smallFrameBytesMax;
+    const frame = isSmall || typeof session === "object" ? parseAgentFrame(text) : "malformed";
+    if (frame === "unknown" && typeof session === "object") return;
+    if (typeof frame === "string" || session === "greeted" || (frame.t === "beat" && !isSmall))
+      return refuse(link, violation("a frame is malformed, too large or out of turn"));
+    if (session !== "silent") return this.#serve(session, frame);
+    connection.session = "greeted";
+    if (frame.t === "join") this.#guard(link, join(this.#p, link, frame, connection.address));
+    else if (frame.t === "hello") this.#guard(link, this.#greet(connection, frame));
+    else refuse(link, violation("the first frame is neither join nor hello"));
+  }
+
+  async #greet(connection: Connection, hello: Frame<"hello">): Promise<void> {
+    const p = this.#p;
+    const { link, certificate, address } = connection;
+    if (certificate === null)
+      return refuse(link, { reason: "unauthenticated", message: "a session needs an agent's certificate", hint: "" });
+    const barrier = await p.gateway.barrier(deadlineMs);
+    if (typeof barrier !== "number") return refuse(link, { ...barrier, hint: "" });
+    if (!this.#connections.has(connection)) return;
+    const refusal = rowRefusal(p.store.world, certificate) ?? levelRefusal(hello);
+    if (refusal?.reason === "revoked") p.onRefused("connect: revoked", `agent:${certificate.name}`, address);
+    if (refusal !== null) return refuse(link, refusal);
+    if (!this.#followCluster()) return refuse(link, noGeneration);
+    if (isOutdated(p, certificate)) {
+      await renew(p, link, certificate);
+      return refuse(link, { reason: "renewed", message: "the certificate was outdated, and is replaced", hint: "" });
+    }
+    const { name, until } = certificate;
+    const older = this.#sessions.get(name);
+    if (older !== undefined)
+      refuse(older.link, { reason: "superseded", message: `node ${name} has opened another session`, hint: "" });
+    const session: Session = {
+      name,
+      link,
+      certificate,
+      boot: hello.boot,
+      level: Math.min(hello.level, agentLevel),
+      sent: new Map(),
+      renewAt: until - thirdOfLifeMs,
+      leaseFrom: Infinity,
+      telemetry: null,
+      recording: false,
+    };
+    connection.session = session;
+    this.#sessions.set(name, session);
+    this.#followRow(session);
+    this.#views.sendWhole(session, this.#epoch);
+  }
+
+  #serve(session: Session, frame: AgentFrame): void {
+    const { name, link } = session;
+    switch (frame.t) {
+      case "beat":
+        if (frame.telemetry !== undefined) session.telemetry = { sample: frame.telemetry, at: this.#p.timers.now() };
+        return this.#relay.heard(session, frame.n);
+      case "receipts":
+        if (session.recording || !isPlausible(frame, session, this.#epoch))
+          return refuse(link, violation("the receipts are not of this session"));
+        return this.#guard(link, this.#record(session, frame));
+      case "answer":
+        return this.questions.answered(session, frame);
+      case "leave":
+        return this.#guard(
+          link,
+          this.#p.gateway.settle({ command: LeaveAgent.of(name, {}), actor: { name, role: "agent" }, request: null }, deadlineMs),
+        );
+      default:
+        return refuse(link, violation(`${frame.t} in the middle of a session`));
+    }
+  }
+
+  async #record(session: Session, frame: Frame<"receipts">): Promise<void> {
+    session.recording = true;
+    const things = await record(this.#p, this.#views, session, frame);
+    session.recording = false;
+    // A receipt of another boot may have got there first: only a higher epoch beats it.
+    if (things.length < Object.keys(frame.states).length) this.#views.sendEpoch(session, this.#epoch);
+    send(session.link, { t: "recorded", sequence: frame.stamp.sequence, things });
+  }
+
+  #confirm(session: Session, n: number, granted: boolean): void {
+    const now = this.#p.clock.now();
+    send(session.link, { t: "confirmed", n, lease: granted && now >= session.leaseFrom });
+    if (now < session.renewAt) return;
+    session.renewAt = now + renewAgainMs;
+    renew(this.#p, session.link, session.certificate).then(
+      () => (session.renewAt = now + 2 * thirdOfLifeMs),
+      (error: Error) => this.#p.log.warn("agent-not-renewed", { agent: session.name, why: error.message }),
+    );
+  }
+
+  #applied(changed: ReadonlySet<string> | null, index: number): void {
+    if (this.#sessions.size > 0) {
+      this.#epoch = { generation: this.#epoch.generation, index };
+      if (changed === null || changed.has(generationThing)) this.#followCluster();
+      if (changed === null) {
+        for (const session of this.#sessions.values()) if (this.#followRow(session)) this.#views.sendWhole(session, this.#epoch);
+      } else {
+        for (const thing of changed) {
+          const session = thing.startsWith("agent/") ? this.#sessions.get(thing.slice("agent/".length)) : undefined;
+          if (session !== undefined) this.#followRow(session);
+        }
+        this.#views.sendChanges(changed, this.#epoch);
+      }
+    }
+    this.#relay.viewed(index);
+  }
+
+  /** Sessions end with their generation. Returns whether there is one. */
+  #followCluster(): boolean {
+    const { world, applied } = this.#p.store;
+    const generation = currentGeneration(world)?.generation ?? 0;
+    if (generation !== this.#epoch.generation) for (const { link } of this.#sessions.values()) refuse(link, noGeneration);
+    this.#epoch = { generation, index: applied };
+    return generation > 0;
+  }
+
+  /** Returns whether the session goes on. */
+  #followRow(session: Session): boolean {
+    const { world } = this.#p.store;
+    const refusal = rowRefusal(world, session.certificate);
+    if (refusal !== null) refuse(session.link, refusal);
+    const row = world.get(agents, session.name)?.row;
+    session.leaseFrom = row?.report?.stamp.boot === session.boot ? row.leaseFrom : Infinity;
+    return refusal === null;
+  }
+
+  /** Silence is counted in ticks, so that a pause of this process is held against nobody. */
+  #onTick(): void {
+    this.#cancelTick = this.#p.timers.after(relayMs, () => this.#onTick());
+    this.#tick += 1;
+    for (const { link, session, tick } of this.#connections) {
+      if (this.#tick - tick > (session === "silent" ? firstFrameTicks : silentTicks)) link.close();
+    }
+    if (this.#p.store.world.countBy(agents, "standing", "active") > 0) void this.#relay.tell();
+  }
+
+  #forget(connection: Connection): boolean {
+    if (!this.#connections.delete(connection)) return false;
+    const { session } = connection;
+    if (typeof session !== "object") return true;
+    this.#sessions.delete(session.name);
+    this.#views.forget(session);
+    this.#relay.forget(session);
+    this.questions.forget(session);
+    return true;
+  }
+
+  /** What fails for one agent ends its connection, never the member. */
+  #guard(link: Link, work: Promise<unknown>): void {
+    work.catch((error: Error) => {
+      this.#p.log.error("agent-not-served", { why: error.message });
+      refuse(link, {
+        reason: "not_ready",
+        message: `member ${this.#p.node} cannot serve agents`,
+        hint: `see why: aether node logs ${this.#p.node}`,
+      });
+    });
+  }
+}

@@ -1,0 +1,122 @@
+/** A member's port for agents. Unlike the API's, it lets in a box without a certificate, or with an outdated one: the hub limits what they can do. */
+import { X509Certificate, type KeyObject } from "node:crypto";
+import { once } from "node:events";
+import { createServer as createHttpServer } from "node:http";
+import { createServer, type Socket } from "node:net";
+import { createServer as createTlsServer, type TLSSocket } from "node:tls";
+import { sessionAlpn, sessionPath } from "@aether/core/agent-protocol/endpoint";
+import { agentFrameBytesMax, memberFrameBytesMax, type Link } from "@aether/core/agent-protocol/frames";
+import { systemClock } from "@aether/raft/driver/system-clock";
+import { WebSocketServer, type WebSocket } from "ws";
+import { isRefusal, readIdentity, type RefusalReason } from "../identity/certificate-identity.ts";
+import { serverTls, type TlsMaterial } from "../identity/tls.ts";
+import { agentKeyOf } from "./authority.ts";
+import { HandshakeQueue } from "./handshake-queue.ts";
+import type { Hub } from "./hub.ts";
+import type { AgentCertificate, SessionPorts } from "./ports.ts";
+
+export interface ListenerOptions {
+  readonly host: string;
+  readonly port: number;
+  /** Each connection gets the certificate that it holds then. */
+  readonly tls: TlsMaterial;
+  readonly hub: Pick<Hub, "accept">;
+  readonly connectionsMax: number;
+  readonly onFull: () => void;
+  readonly onRefused: SessionPorts["onRefused"];
+}
+
+const upgradeMs = 5_000;
+const lastWordMs = 2_000;
+
+/** Resolves with what closes it. Rejects when the address cannot be had. */
+export async function listenForAgents(o: ListenerOptions): Promise<() => void> {
+  const secure = createTlsServer(
+    { ...serverTls(o.tls), rejectUnauthorized: false, ALPNProtocols: [sessionAlpn] },
+    makeUpgrader(o),
+  );
+  secure.on("tlsClientError", (_error, socket) => socket.destroy());
+  let { certificate } = o.tls;
+  const queue = new HandshakeQueue<Socket>(systemClock, (raw) => {
+    if (certificate !== o.tls.certificate) secure.setSecureContext(serverTls(o.tls));
+    certificate = o.tls.certificate;
+    if (!raw.destroyed) secure.emit("connection", raw);
+  });
+  const sockets = new Set<Socket>();
+  const server = createServer({ pauseOnConnect: true, noDelay: true }, (raw) => {
+    sockets.add(raw);
+    raw.on("error", () => raw.destroy()).once("close", () => sockets.delete(raw));
+    queue.add(raw);
+  });
+  server.maxConnections = o.connectionsMax;
+  await once(server.listen({ host: o.host, port: o.port, backlog: 4_096 }), "listening");
+  server.on("drop", o.onFull).on("error", o.onFull);
+  return () => {
+    server.close();
+    for (const raw of sockets) raw.destroy();
+  };
+}
+
+/** From a TLS connection to a websocket at the hub. */
+function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
+  const caKey = new X509Certificate(o.tls.ca).publicKey;
+  const websockets = new WebSocketServer({
+    noServer: true,
+    clientTracking: false,
+    perMessageDeflate: false,
+    maxPayload: agentFrameBytesMax,
+  });
+  const awaited = new WeakMap<object, (websocket: WebSocket) => void>();
+  const http = createHttpServer({ maxHeaderSize: 4_096 }, (_request, response) =>
+    response.writeHead(426, { connection: "close" }).end("This port is for agents.\n"),
+  );
+  http.on("upgrade", (request, socket, head) => {
+    const accept = awaited.get(socket);
+    awaited.delete(socket);
+    if (request.url === sessionPath && accept !== undefined) websockets.handleUpgrade(request, socket, head, accept);
+    else socket.destroy();
+  });
+  return (socket) => {
+    socket.on("error", () => socket.destroy());
+    const address = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+    const certificate = certificateOf(socket, caKey);
+    if (typeof certificate === "string") {
+      o.onRefused(`connect: ${certificate}`, "", address);
+      return void socket.destroy();
+    }
+    const timer = setTimeout(() => socket.destroy(), upgradeMs).unref();
+    awaited.set(socket, (websocket) => {
+      clearTimeout(timer);
+      const accepted = o.hub.accept(linkOf(websocket), certificate, address);
+      websocket.on("message", (data: Buffer, isBinary) => isBinary || accepted.onFrame(data.toString()));
+      websocket.on("error", () => websocket.terminate()).once("close", () => accepted.onClose());
+    });
+    http.emit("connection", socket);
+  };
+}
+
+function certificateOf(socket: TLSSocket, caKey: KeyObject): AgentCertificate | null | RefusalReason {
+  const shown = socket.getPeerX509Certificate();
+  if (shown === undefined) return null;
+  // OpenSSL names only one fault: "expired" does not say that the signature is good.
+  if (!socket.authorized && !shown.verify(caKey)) return "foreignCa";
+  const who = readIdentity(shown, null, () => false, null);
+  if (isRefusal(who)) return who.refused;
+  if (who.role !== "agent") return "wrongRole";
+  const { name, clusterId } = who;
+  return {
+    ...agentKeyOf(shown.publicKey),
+    name,
+    clusterId,
+    from: shown.validFromDate.getTime(),
+    until: shown.validToDate.getTime(),
+  };
+}
+
+const linkOf = (websocket: WebSocket): Link => ({
+  send: (text) => (websocket.bufferedAmount > memberFrameBytesMax ? websocket.terminate() : websocket.send(text)),
+  close: () => {
+    websocket.close();
+    setTimeout(() => websocket.terminate(), lastWordMs).unref();
+  },
+});

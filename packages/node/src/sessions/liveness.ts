@@ -1,0 +1,166 @@
+/** The leader's side of heartbeats: it confirms them, renews leases, and turns silence into events. */
+import { beatMs, confirmMs, lostMs, relayMs, suspectedMs } from "@aether/core/agent-protocol/times";
+import { contactsMax, RecordAgentContact } from "@aether/core/agent/commands";
+import { agents } from "@aether/core/agent/state";
+import type { Command } from "@aether/core/kernel/command";
+import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
+import type { Contact } from "@aether/core/node/transitions";
+import type { Role } from "@aether/raft/types";
+import type { ControllerContext, NodeController, Reconciler } from "../runner/controller.ts";
+import type { Confirmation, Heard, SessionPorts } from "./ports.ts";
+
+export type LivenessPorts = Pick<SessionPorts, "store" | "timers"> & {
+  readonly gateway: Pick<SessionPorts["gateway"], "barrier">;
+};
+
+const graceMsMax = 60_000;
+/** What each agent adds to the time that all need to find a member again. */
+const redialMs = 5;
+const relaySilentMs = 3 * relayMs;
+const barrierMs = 2_000;
+
+export class Liveness implements NodeController {
+  readonly name = "agent-contact";
+  readonly watches = [agents.name];
+  readonly gapMs = 100;
+  readonly #p: LivenessPorts;
+  #leaderlessSince: number | null;
+  #term: Term | null = null;
+
+  constructor(p: LivenessPorts) {
+    this.#p = p;
+    this.#leaderlessSince = p.timers.now();
+  }
+
+  /** Null unless this member led from before a quorum round until after it. */
+  async confirm(heard: Heard): Promise<Confirmation | null> {
+    const term = this.#term;
+    if (term === null) return null;
+    if (heard.names.length > 0 && typeof (await this.#p.gateway.barrier(barrierMs)) !== "number") return null;
+    return term === this.#term ? term.renew(heard) : null;
+  }
+
+  onRole({ state, leader }: Role): void {
+    if (state !== "leader") this.#leaderlessSince = leader === 0 ? (this.#leaderlessSince ?? this.#p.timers.now()) : null;
+  }
+
+  start(context: ControllerContext): Reconciler {
+    const now = this.#p.timers.now();
+    const term = (this.#term = new Term(this.#p, context, now - (this.#leaderlessSince ?? now)));
+    this.#leaderlessSince = null;
+    return { reconcile: (wakeup) => term.judge(wakeup), stop: () => void (this.#term = null) };
+  }
+}
+
+/** When a member last reported, and how many agents were last heard through it. */
+interface RelayRecord {
+  at: number;
+  agents: number;
+}
+
+/** What one leadership knows. All times are monotonic. */
+class Term {
+  readonly #p: LivenessPorts;
+  readonly #context: ControllerContext;
+  /** Agents that are not lost, the longest silent first: a pass reads only those that are overdue. */
+  readonly #heard = new Map<string, { readonly at: number; readonly relay: RelayRecord | null }>();
+  readonly #relays = new Map<string, RelayRecord>();
+  /** Judged lost, which their rows do not say yet. They get no lease. */
+  readonly #losing = new Set<string>();
+  readonly #returned = new Set<string>();
+  #countsFrom = 0;
+  #judgedAt: number | null = null;
+
+  constructor(p: LivenessPorts, context: ControllerContext, outageMs: number) {
+    this.#p = p;
+    this.#context = context;
+    this.#grant(outageMs);
+  }
+
+  renew({ relay: relayName, names }: Heard): Confirmation {
+    const now = this.#p.timers.now();
+    const relay = this.#relays.get(relayName) ?? { at: now, agents: 0 };
+    this.#relays.set(relayName, relay);
+    // One heartbeat in five comes in each report.
+    relay.agents = Math.max(0.9 * relay.agents, (names.length * beatMs) / relayMs);
+    relay.at = now;
+    const withheld = names.filter((name) => {
+      const contact = this.#contactOf(name);
+      if (contact === null) return true;
+      this.#heard.delete(name);
+      this.#heard.set(name, { at: now, relay });
+      const isLost = contact === "lost" || this.#losing.has(name);
+      if (isLost || contact !== "reachable") this.#returned.add(name);
+      return isLost;
+    });
+    if (this.#returned.size > 0) this.#context.wake();
+    return { index: this.#p.store.applied, withheld };
+  }
+
+  judge(wakeup: Wakeup): readonly Command[] {
+    const now = this.#p.timers.now();
+    // A leader that stood still has heard nobody meanwhile.
+    if (now - (this.#judgedAt ?? now) > confirmMs) this.#grant(now - (this.#judgedAt ?? now));
+    this.#track(wakeup, now);
+    const suspected = this.#overdue(now);
+    for (const name of this.#losing) if ((this.#contactOf(name) ?? "lost") === "lost") this.#losing.delete(name);
+    const returned = [...this.#returned].filter((name) => !this.#losing.has(name));
+    for (const name of returned) this.#returned.delete(name);
+    for (const [name, { at }] of this.#relays) if (now - at > relaySilentMs) this.#relays.delete(name);
+    this.#judgedAt = this.#heard.size > 0 ? now : null;
+    if (this.#heard.size > 0) this.#context.wakeIn(relayMs);
+    return [
+      ...this.#commands("reachable", returned),
+      ...this.#commands("suspected", suspected),
+      ...this.#commands("lost", [...this.#losing]),
+    ];
+  }
+
+  #grant(outageMs: number): void {
+    const active = this.#context.world.countBy(agents, "standing", "active");
+    this.#countsFrom = Math.max(this.#countsFrom, this.#p.timers.now() + Math.min(graceMsMax, outageMs + active * redialMs));
+  }
+
+  /** Silence of an agent that was never heard counts from when this leader learned of it. */
+  #track(wakeup: Wakeup, now: number): void {
+    const names = wakeup.sweep
+      ? [...this.#context.world.all(agents)].map(({ id }) => id).toSorted()
+      : changedIds(wakeup, agents.name);
+    for (const name of names) {
+      if (!this.#heard.has(name) && (this.#contactOf(name) ?? "lost") !== "lost") this.#heard.set(name, { at: now, relay: null });
+    }
+  }
+
+  /** Returns those to suspect, and moves those that are lost to {@link #losing}. */
+  #overdue(now: number): readonly string[] {
+    const suspected: string[] = [];
+    for (const [name, { at, relay }] of this.#heard) {
+      if (now - Math.max(at, this.#countsFrom) < suspectedMs) break;
+      const silentMs = now - Math.max(at, this.#countsFrom, excusedUntil(at, relay, now));
+      if (silentMs >= lostMs) {
+        this.#heard.delete(name);
+        this.#losing.add(name);
+      } else if (silentMs >= suspectedMs && ["reachable", "unknown"].includes(this.#contactOf(name) ?? "")) suspected.push(name);
+    }
+    return suspected;
+  }
+
+  /** Null for one that nobody listens for. A revoked agent is judged: `lost` says that its lease is over. */
+  #contactOf(name: string): Contact | null {
+    const row = this.#context.world.get(agents, name)?.row;
+    return row === undefined || row.key === null || row.left ? null : row.contact;
+  }
+
+  *#commands(contact: Exclude<Contact, "unknown">, all: readonly string[]): Iterable<Command> {
+    for (let from = 0; from < all.length; from += contactsMax) {
+      const names = all.slice(from, from + contactsMax);
+      yield RecordAgentContact.of(names[0] ?? "", { contact, names, asOf: this.#p.store.applied });
+    }
+  }
+}
+
+/** An agent that was not overdue when its member fell silent gets time to find another. */
+function excusedUntil(heardAt: number, relay: RelayRecord | null, now: number): number {
+  if (relay === null || now - relay.at <= relaySilentMs || relay.at - heardAt > beatMs + 2 * relayMs) return 0;
+  return relay.at + Math.min(graceMsMax, confirmMs + relay.agents * redialMs);
+}

@@ -1,0 +1,74 @@
+/** Asks a member's own agents, and returns the answers that come in time. */
+import type { Frame } from "@aether/core/agent-protocol/frames";
+import type { Clock } from "@aether/raft/types";
+import { send, type Session } from "./session.ts";
+
+export interface Question {
+  readonly names: readonly string[];
+  readonly topic: string;
+  readonly body?: unknown;
+  readonly withinMs: number;
+}
+
+/** `ageMs`: how old an answer from the member's memory is. */
+export interface Reply {
+  readonly name: string;
+  readonly body?: unknown;
+  readonly fault?: string | undefined;
+  readonly ageMs?: number;
+}
+
+interface Open {
+  readonly waiting: Set<Session>;
+  readonly replies: Reply[];
+  readonly finish: () => void;
+}
+
+const openMax = 1_000;
+
+export class Questions {
+  readonly #timers: Clock;
+  readonly #sessions: ReadonlyMap<string, Session>;
+  readonly #open = new Map<number, Open>();
+  #lastId = 0;
+
+  constructor(timers: Clock, sessions: ReadonlyMap<string, Session>) {
+    this.#timers = timers;
+    this.#sessions = sessions;
+  }
+
+  /** Agents of other members, and those that are late, have no reply. */
+  async ask({ names, topic, body, withinMs }: Question): Promise<readonly Reply[]> {
+    const asked = names.flatMap((name) => this.#sessions.get(name) ?? []);
+    const now = this.#timers.now();
+    if (topic === "telemetry")
+      return asked.flatMap(({ name, telemetry }) =>
+        telemetry === null ? [] : [{ name, body: telemetry.sample, ageMs: Math.round(now - telemetry.at) }],
+      );
+    if (asked.length === 0 || this.#open.size >= openMax)
+      return asked.map(({ name }) => ({ name, fault: "its member has too many open questions" }));
+    const id = ++this.#lastId;
+    const [waiting, replies] = [new Set(asked), new Array<Reply>()];
+    return new Promise((resolve) => {
+      const finish = (): void => {
+        cancel();
+        this.#open.delete(id);
+        resolve(replies);
+      };
+      const cancel = this.#timers.after(withinMs, finish);
+      this.#open.set(id, { waiting, replies, finish });
+      for (const { link } of waiting) send(link, { t: "ask", id, topic, body, withinMs: Math.floor(withinMs) });
+    });
+  }
+
+  answered(session: Session, { id, body, fault }: Frame<"answer">): void {
+    const open = this.#open.get(id);
+    if (open?.waiting.delete(session) !== true) return;
+    open.replies.push({ name: session.name, body, fault });
+    if (open.waiting.size === 0) open.finish();
+  }
+
+  forget(session: Session): void {
+    for (const open of this.#open.values()) if (open.waiting.delete(session) && open.waiting.size === 0) open.finish();
+  }
+}

@@ -1,0 +1,60 @@
+/** Takes heartbeats to the leader, all in one message, and its confirmation back. */
+import type { Confirmation, SessionPorts } from "./ports.ts";
+import type { Session } from "./session.ts";
+
+interface Round extends Confirmation {
+  readonly beats: readonly (readonly [Session, number])[];
+}
+
+/** Older rounds confirm heartbeats that their agents no longer wait for. */
+const roundsMax = 5;
+
+export class Relay {
+  readonly #tellLeader: SessionPorts["tellLeader"];
+  readonly #name: string;
+  readonly #confirm: (session: Session, n: number, granted: boolean) => void;
+  /** The number of each session's unconfirmed heartbeat. It is told again until a leader answers, so an election costs no session. */
+  readonly #beats = new Map<Session, number>();
+  /** Answered by the leader, at an index that the views have not reached. */
+  #rounds: readonly Round[] = [];
+  #viewed: number;
+
+  constructor(p: SessionPorts, confirm: (session: Session, n: number, granted: boolean) => void) {
+    this.#tellLeader = p.tellLeader;
+    this.#name = p.relay;
+    this.#viewed = p.store.applied;
+    this.#confirm = confirm;
+  }
+
+  heard(session: Session, n: number): void {
+    this.#beats.set(session, n);
+  }
+
+  forget(session: Session): void {
+    this.#beats.delete(session);
+  }
+
+  async tell(): Promise<void> {
+    const beats = [...this.#beats];
+    const confirmation = await this.#tellLeader({ relay: this.#name, names: beats.map(([{ name }]) => name) });
+    if (confirmation === null) return;
+    this.#rounds = [...this.#rounds, { ...confirmation, beats }].slice(-roundsMax);
+    this.viewed(this.#viewed);
+  }
+
+  /** All agents have been sent what changed up to this index. */
+  viewed(index: number): void {
+    this.#viewed = index;
+    if (this.#rounds.length === 0) return;
+    const reached = this.#rounds.filter((round) => round.index <= index);
+    this.#rounds = this.#rounds.filter((round) => !reached.includes(round));
+    for (const round of reached) {
+      const withheld = new Set(round.withheld);
+      for (const [session, n] of round.beats) {
+        if (this.#beats.get(session) !== n) continue;
+        this.#beats.delete(session);
+        this.#confirm(session, n, !withheld.has(session.name));
+      }
+    }
+  }
+}

@@ -1,0 +1,135 @@
+/** Serves agents in a daemon: the hub on its port, and the requests to other members. */
+import { agentPortOf } from "@aether/core/agent-protocol/endpoint";
+import { agentRoutes } from "@aether/core/agent/routes";
+import { generationId, generations } from "@aether/core/generation/state";
+import type { HostPort } from "@aether/core/kernel/address";
+import type { EventStore } from "@aether/store/types";
+import type { ClusterCa } from "../identity/cluster-ca.ts";
+import { clientTls, type TlsMaterial } from "../identity/tls.ts";
+import { makePeerHttp, type PeerHttp } from "../member/peer-http.ts";
+import { readOpenFilesMax } from "../process/usage.ts";
+import { keepAuthority } from "./authority.ts";
+import { Hub } from "./hub.ts";
+import { listenForAgents } from "./listener.ts";
+import { Liveness } from "./liveness.ts";
+import type { Confirmation, Heard, SessionPorts } from "./ports.ts";
+import type { Question, Reply } from "./questions.ts";
+
+export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "tellLeader" | "authority"> {
+  readonly store: EventStore;
+  readonly member: number;
+  /** Of the member's API. */
+  readonly listen: HostPort;
+  readonly tls: TlsMaterial & { authority(): Promise<ClusterCa> };
+  /** Where this member dials another. */
+  readonly addressOf: (member: number) => string | undefined;
+}
+
+const connectionsMax = 20_000;
+const tellMs = 3_000;
+const listenAgainMs = 5_000;
+const toldMs = 60_000;
+/** The share of a question's time that other members get; the rest is for the way there and back. */
+const remoteShare = 0.8;
+const repliesBytesMax = 16 * 1024 * 1024;
+
+export class AgentService {
+  readonly hub: Hub;
+  /** A controller: the runner starts it. */
+  readonly liveness: Liveness;
+  /** Why the port is not open although it is needed, or null. */
+  fault: string | null = null;
+  readonly #p: AgentServiceParts;
+  /** Apart, so that slow questions cannot hold up heartbeats. */
+  readonly #http: Readonly<Record<"heard" | "ask", PeerHttp>>;
+  /** Ends the present stage: waiting for the first token, waiting for the port, or listening. */
+  #close: () => void;
+  #stopped = false;
+  #toldAt = -Infinity;
+
+  constructor(p: AgentServiceParts) {
+    this.#p = p;
+    const tls = clientTls(p.tls, { clusterId: p.clusterId });
+    this.#http = {
+      heard: makePeerHttp(tls),
+      ask: makePeerHttp(tls, undefined, { connectionsMax: 32, replyBytesMax: repliesBytesMax }),
+    };
+    this.liveness = new Liveness(p);
+    const authority = keepAuthority(p.clusterId, () => p.tls.authority());
+    this.hub = new Hub({ ...p, relay: `${p.member}/${Date.now()}`, tellLeader: (heard) => this.#tellLeader(heard), authority });
+    const listenIfNeeded = (): void => {
+      if (p.store.world.get(generations, generationId) === undefined) return;
+      this.#close();
+      void this.#listen();
+    };
+    this.#close = p.store.onApplied(
+      (changed) => changed?.has(`${generations.name}/${generationId}`) !== false && listenIfNeeded(),
+    );
+    listenIfNeeded();
+  }
+
+  /** Asks through all members. An agent that has no session, or is late, has no reply. */
+  async ask(question: Question): Promise<readonly Reply[]> {
+    const { store, member, addressOf } = this.#p;
+    const { voters, learners } = store.membership;
+    const others = [...voters, ...learners].flatMap((id) => (id === member ? [] : (addressOf(id) ?? [])));
+    const passed = { ...question, withinMs: Math.floor(question.withinMs * remoteShare) };
+    const remote = others.map(async (address) => {
+      const reply = await this.#http.ask.ask("POST", address, agentRoutes.routes.ask.path, question.withinMs, passed);
+      return reply.ok && reply.status === 200 ? (reply.body as { readonly replies: readonly Reply[] }).replies : [];
+    });
+    const all = (await Promise.all([this.hub.questions.ask(question), ...remote])).flat();
+    // A member may still hold the session that its agent has given up: the youngest reply counts.
+    return [...new Map(all.toSorted((a, b) => (b.ageMs ?? 0) - (a.ageMs ?? 0)).map((reply) => [reply.name, reply])).values()];
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#close();
+    this.hub.stop();
+    for (const http of Object.values(this.#http)) http.close();
+  }
+
+  async #tellLeader(heard: Heard): Promise<Confirmation | null> {
+    const { state, leader } = this.#p.store.role;
+    if (state === "leader") return this.liveness.confirm(heard);
+    const address = this.#p.addressOf(leader);
+    if (address === undefined) return null;
+    const reply = await this.#http.heard.ask("POST", address, agentRoutes.routes.heard.path, tellMs, heard);
+    return reply.ok && reply.status === 200 ? (reply.body as Confirmation) : null;
+  }
+
+  /** A member whose port is taken goes on, and its agents go to the others. */
+  async #listen(): Promise<void> {
+    const { listen, tls, log, timers, onRefused } = this.#p;
+    const port = agentPortOf(listen.port);
+    const max = Math.min(connectionsMax, Math.floor((readOpenFilesMax() ?? Infinity) / 2));
+    const onFull = (): void => {
+      if (timers.now() - this.#toldAt < toldMs) return;
+      this.#toldAt = timers.now();
+      log.warn("agent-port-full", {
+        connections_max: max,
+        next: "add members, or raise the limit of open files (LimitNOFILE, ulimit -n)",
+      });
+    };
+    try {
+      this.#close = await listenForAgents({
+        host: listen.host,
+        port,
+        tls,
+        hub: this.hub,
+        connectionsMax: max,
+        onFull,
+        onRefused,
+      });
+      this.fault = null;
+      log.info("listening-for-agents", { port });
+    } catch (error) {
+      const why = `cannot listen for agents on port ${port}: ${(error as Error).message}`;
+      if (why !== this.fault) log.error("agent-port-closed", { why, next: "free the port; it is tried again every 5 s" });
+      this.fault = why;
+      this.#close = timers.after(listenAgainMs, () => void this.#listen());
+    }
+    if (this.#stopped) this.#close();
+  }
+}

@@ -1,0 +1,116 @@
+/** Renders what nouns declare as their views, and sends each agent what changed for it. A change costs what its readers cost. */
+import type { Noun } from "@aether/core/kernel/noun";
+import type { Epoch, NounView } from "@aether/core/kernel/view";
+import type { Stored, World } from "@aether/core/kernel/world";
+import type { Session } from "./session.ts";
+
+type Viewed = Noun & { readonly view: NounView };
+/** JSON; or the level that the thing needs; or undefined when it is not in the view. */
+type Rendered = string | number | undefined;
+type Changes = Map<string, Rendered>;
+
+export class Views {
+  readonly #world: World;
+  readonly #nouns: ReadonlyMap<string, Viewed>;
+  readonly #sessions: ReadonlyMap<string, Session>;
+  /** Who has a thing that an index assigns: its row no longer says so when it has moved or is gone. */
+  readonly #holders = new Map<string, Set<Session>>();
+
+  constructor(world: World, nouns: readonly Noun[], sessions: ReadonlyMap<string, Session>) {
+    this.#world = world;
+    this.#nouns = new Map(nouns.flatMap((noun) => (noun.view === undefined ? [] : [[noun.name, noun as Viewed]])));
+    this.#sessions = sessions;
+  }
+
+  nounOf(thing: string): Viewed | undefined {
+    return this.#nouns.get(thing.slice(0, thing.indexOf("/")));
+  }
+
+  sendWhole(session: Session, epoch: Epoch): void {
+    this.forget(session);
+    const all: Changes = new Map();
+    for (const noun of this.#nouns.values()) {
+      for (const { id, row } of this.#thingsOf(noun, session.name)) {
+        const rendered = render(noun.view, row, session.level);
+        if (rendered !== undefined) all.set(`${noun.name}/${id}`, rendered);
+      }
+    }
+    this.#send(session, epoch, all, true);
+  }
+
+  /** One frame for each agent that any of these things concerns. */
+  sendChanges(changed: Iterable<string>, epoch: Epoch): void {
+    const pending = new Map<Session, Changes>();
+    for (const thing of changed) {
+      const noun = this.nounOf(thing);
+      if (noun === undefined) continue;
+      const note = (session: Session, rendered: Rendered): void => {
+        if (session.sent.get(thing) !== rendered)
+          pending.set(session, (pending.get(session) ?? new Map<string, Rendered>()).set(thing, rendered));
+      };
+      const id = thing.slice(noun.name.length + 1);
+      if (noun.view.to === "self" && !this.#sessions.has(id)) continue;
+      const row = this.#world.get(noun, id)?.row;
+      const readers = this.#readersOf(noun, id, row);
+      const byLevel = new Map<number, Rendered>();
+      for (const session of readers) {
+        if (!byLevel.has(session.level)) byLevel.set(session.level, render(noun.view, row, session.level));
+        note(session, byLevel.get(session.level));
+      }
+      for (const session of this.#holders.get(thing) ?? []) if (!readers.has(session)) note(session, undefined);
+    }
+    for (const [session, changes] of pending) this.#send(session, epoch, changes, false);
+  }
+
+  /** Says that nothing has changed up to this epoch. */
+  sendEpoch(session: Session, epoch: Epoch): void {
+    this.#send(session, epoch, new Map(), false);
+  }
+
+  forget(session: Session): void {
+    for (const thing of session.sent.keys()) this.#record(session, thing, undefined);
+  }
+
+  #thingsOf(noun: Viewed, name: string): Iterable<Stored> {
+    const { to } = noun.view;
+    if (to === "all") return this.#world.all(noun);
+    if (to !== "self") return this.#world.by(noun, to.index, name);
+    const own = this.#world.get(noun, name);
+    return own === undefined ? [] : [own];
+  }
+
+  #readersOf({ view: { to }, indexes }: Viewed, id: string, row: unknown): ReadonlySet<Session> {
+    if (to === "all") return new Set(this.#sessions.values());
+    const assigned = to === "self" || row === undefined ? undefined : indexes?.[to.index]?.(row, id);
+    return new Set((to === "self" ? [id] : (assigned ?? [])).flatMap((name) => this.#sessions.get(name) ?? []));
+  }
+
+  /** The frame is put together from texts that are JSON already. */
+  #send(session: Session, epoch: Epoch, changes: Changes, whole: boolean): void {
+    const [things, removed, refused]: [string[], string[], string[]] = [[], [], []];
+    for (const [thing, rendered] of changes) {
+      this.#record(session, thing, rendered);
+      if (rendered === undefined) removed.push(JSON.stringify(thing));
+      else (typeof rendered === "number" ? refused : things).push(`${JSON.stringify(thing)}:${rendered}`);
+    }
+    const head = `"t":"view","epoch":${JSON.stringify(epoch)},"level":${session.level},"whole":${whole}`;
+    session.link.send(`{${head},"things":{${things.join()}},"removed":[${removed.join()}],"refused":{${refused.join()}}}`);
+  }
+
+  #record(session: Session, thing: string, rendered: Rendered): void {
+    const holders = this.#holders.get(thing);
+    if (rendered === undefined) {
+      session.sent.delete(thing);
+      if (holders?.delete(session) === true && holders.size === 0) this.#holders.delete(thing);
+      return;
+    }
+    session.sent.set(thing, rendered);
+    if (typeof this.nounOf(thing)?.view.to === "object") this.#holders.set(thing, (holders ?? new Set<Session>()).add(session));
+  }
+}
+
+function render(view: NounView, row: unknown, level: number): Rendered {
+  if (row === undefined) return undefined;
+  const needed = view.needs?.(row) ?? 0;
+  return needed > level ? needed : JSON.stringify(view.render(row, level));
+}
