@@ -1,5 +1,5 @@
 /**
- * The one door to the event store for everybody who is connected here: decides locally when this member leads, and
+ * The one way to the event store for everybody who is connected here: decides locally when this member leads, and
  * otherwise hands the submission to the leader, with the caller's identity asserted. Nobody is left without an answer.
  */
 import { reject, type Reason, type Rejection } from "@aether/core/kernel/command";

@@ -1,5 +1,5 @@
 /**
- * Refused connections and denied requests, counted in memory until somebody records them. Whoever hammers at the door
+ * Refused connections and denied requests, counted in memory until somebody records them. Whoever floods the server
  * costs a counter, not a log entry: alike refusals share one line, and kinds beyond the limit share a last one.
  */
 
