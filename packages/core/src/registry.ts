@@ -3,8 +3,8 @@ import { agent } from "./agent/agent.ts";
 import { agentToken } from "./agent-token/agent-token.ts";
 import { backup } from "./backup-job/backup.ts";
 import { cluster } from "./cluster-rules/cluster.ts";
-import { fleet } from "./fleet/fleet.ts";
 import { generation } from "./generation/generation.ts";
+import { instanceCondition } from "./instance-condition/instance-condition.ts";
 import { instance } from "./instance/instance.ts";
 import { makeRegistry, type Registry } from "./kernel/registry.ts";
 import type { Noun } from "./kernel/noun.ts";
@@ -21,7 +21,7 @@ const nouns: readonly Noun[] = [
   setting,
   backup,
   instance,
-  fleet,
+  instanceCondition,
   operator,
   upgrade,
   agentToken,

@@ -1,6 +1,6 @@
 /** The cluster's HTTP API as the commands use it. The shapes are core's; only their types come along. */
 import type * as backups from "@aether/core/backup-job/shapes";
-import type * as instances from "@aether/core/fleet/routes";
+import type * as instances from "@aether/core/instance-condition/routes";
 import type * as operators from "@aether/core/operator/routes";
 import type * as member from "@aether/core/api/member-routes";
 import type * as cluster from "@aether/core/cluster-rules/routes";

@@ -3,10 +3,12 @@
  * membership towards what the rows want, one change at a time and never over a lost quorum, and says in commands what it has seen.
  * A world that is as wanted gives nothing to do.
  */
+import { RecordLeader } from "../cluster/commands.ts";
 import { theCluster } from "../cluster/state.ts";
 import type { Command } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
-import { hasJoined, type NodeRow } from "./state.ts";
+import { AdmitNode, CompleteDrain, RecordContact, RecordNodeLeft } from "./commands.ts";
+import { allMembers, hasJoined, type NodeRow } from "./state.ts";
 import type { Contact } from "./transitions.ts";
 
 /** What the leader's Raft status shows. Members are numbers; "active" is heard from within the last election timeout. */
@@ -67,14 +69,14 @@ const heldShareMin = 0.99;
 export function reconcile(world: World, facts: MembershipFacts, memory: Memory): Reconciled {
   const cluster = theCluster(world);
   if (cluster === undefined) return { actions: [], memory: emptyMemory };
-  const rows = [...world.all<NodeRow>("node")].map(({ row }) => row).toSorted((a, b) => a.member - b.member);
+  const rows = allMembers(world);
   const rounds = countRounds(facts, memory);
   const actions: Action[] = [];
-  const say = (type: string, id: string, fields: object): void => {
-    actions.push({ do: "command", command: { type, id, ...fields } });
+  const say = (command: Command): void => {
+    actions.push({ do: "command", command });
   };
   const { node, member, term } = facts;
-  if ((cluster.row.leader?.term ?? 0) < term) say("RecordLeader", cluster.id, { node, member, term });
+  if ((cluster.row.leader?.term ?? 0) < term) say(RecordLeader.of(cluster.id, { node, member, term }));
   for (const row of rows) {
     if (row.left) continue;
     reportDuty(row, facts, say);
@@ -98,25 +100,25 @@ function countRounds(facts: MembershipFacts, memory: Memory): Memory["rounds"] {
   return next;
 }
 
-type Say = (type: string, id: string, fields: object) => void;
+type Say = (command: Command) => void;
 
 /** What the membership proves about a node's duty. */
 function reportDuty(row: NodeRow, facts: MembershipFacts, say: Say): void {
   const { name: id, member } = row;
   const votes = facts.voters.includes(member);
-  if (row.duty === "joining" && hasJoined(row) && votes && isActive(member, facts)) say("AdmitNode", id, { member });
-  if (row.duty === "draining" && facts.member !== member) say("CompleteDrain", id, {});
+  if (row.duty === "joining" && hasJoined(row) && votes && isActive(member, facts)) say(AdmitNode.of(id, { member }));
+  if (row.duty === "draining" && facts.member !== member) say(CompleteDrain.of(id, {}));
   const gone = !votes && !facts.learners.includes(member) && !facts.changing;
-  if (row.duty === "shutting-down" && gone) say("RecordNodeLeft", id, { member });
+  if (row.duty === "shutting-down" && gone) say(RecordNodeLeft.of(id, { member }));
 }
 
-/** What silence says; a facet of its own. Nothing is said of a node that nobody listens for yet. */
+/** What silence says, whatever the duty. Nothing is said of a node that nobody listens for yet. */
 function reportContact(row: NodeRow, facts: MembershipFacts, say: Say): void {
   const silence = row.member === facts.member ? 0 : facts.silenceMs.get(row.member);
   if (silence === undefined || !hasJoined(row)) return;
   const contact = judgeSilence(silence);
   const softer = row.contact === "lost" && contact === "suspected";
-  if (contact !== row.contact && !softer) say("RecordContact", row.name, { contact });
+  if (contact !== row.contact && !softer) say(RecordContact.of(row.name, { contact }));
 }
 
 export function judgeSilence(silenceMs: number): Exclude<Contact, "unknown"> {

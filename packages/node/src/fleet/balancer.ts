@@ -1,8 +1,8 @@
 /** Keeps the nodes on duty behind the load balancer that `[cloud] load_balancer` names, and leaves its other members alone. */
 import { clusterLabels } from "@aether/cloud/labels";
 import type { InstanceId, LoadBalancers, ProviderName } from "@aether/cloud/provider";
-import { RecordTargets, WantTargets } from "@aether/core/fleet/commands";
-import { fleetOf, type Target, type Targets } from "@aether/core/fleet/state";
+import { RecordTargets, WantTargets } from "@aether/core/instance-condition/commands";
+import { conditionsOf, type Target, type Targets } from "@aether/core/instance-condition/state";
 import { instances } from "@aether/core/instance/state";
 import type { Command } from "@aether/core/kernel/command";
 import type { World } from "@aether/core/kernel/world";
@@ -34,7 +34,7 @@ export function makeBalancer(p: BalancerParts): PeriodicTask {
     nextAt: () => nextLook,
     due: () => {
       const desired = desiredTargets(p.world);
-      const known = fleetOf(p.world).targets;
+      const known = conditionsOf(p.world).targets;
       // none on duty: nobody has told that none is wanted
       if (desired.length === 0) return null;
       if (isOpen(known, p.balancer, desired)) return (signal) => reconcile(p, desired, signal);
@@ -71,7 +71,7 @@ async function reconcile(p: BalancerParts, targets: readonly Target[], signal: A
     return later({ area: "load_balancer", tag: "Unsupported", code: "", requestId: "", message });
   }
   if (!(await p.submit(WantTargets.of(cluster, { balancer, targets }))).ok) return later(null);
-  const request = fleetOf(p.world).targets?.index ?? 0;
+  const request = conditionsOf(p.world).targets?.index ?? 0;
   const ids = targets.map(({ instance }) => instance as InstanceId);
   const asked = await ask(loadBalancers.reconcile(balancer, clusterLabels(cluster), ids), signal);
   if (!asked.ok) return later(conditionOf(asked.error, "load_balancer"));

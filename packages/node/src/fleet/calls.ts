@@ -1,5 +1,5 @@
 /** What each call to the vendor, or to a machine, comes to: a receipt for the log, something seen, or another try. No call decides anything. */
-import type { Area } from "@aether/core/fleet/events";
+import type { Area } from "@aether/core/instance-condition/events";
 import type { Call, Observation } from "@aether/core/fleet/plan";
 import { hasOtherPlace, type Places } from "@aether/core/fleet/place";
 import { RecordGone, RecordInstance, RecordStopped, RefuseInstance } from "@aether/core/instance/commands";

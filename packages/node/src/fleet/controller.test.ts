@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseNodeFile, type NodeFile } from "@aether/core/config/node-file";
-import { fleetOf } from "@aether/core/fleet/state";
+import { conditionsOf } from "@aether/core/instance-condition/state";
 import type { Command } from "@aether/core/kernel/command";
 import { clusterId, firstMembers, memberOf, RulesBench } from "@aether/core/testing/rules-bench";
 import { InstanceGone, InstanceWanted } from "@aether/core/instance/events";
@@ -92,9 +92,9 @@ describe("a member that leads in a cloud", () => {
   it("and was never enrolled says so once, in the log and to operators, and goes on", async () => {
     const { bench, said, start, lines } = leader("hetzner", null);
     const runner = await start();
-    await expect.poll(() => fleetOf(bench.world).troubles.length, { timeout: 20_000 }).toBe(1);
+    await expect.poll(() => conditionsOf(bench.world).troubles.length, { timeout: 20_000 }).toBe(1);
     await runner.stop();
-    expect(fleetOf(bench.world).troubles).toMatchObject([{ area: "credentials", tag: "Credentials", code: "n1" }]);
+    expect(conditionsOf(bench.world).troubles).toMatchObject([{ area: "credentials", tag: "Credentials", code: "n1" }]);
     expect(said).toHaveLength(1);
     expect(lines.filter((line) => line.includes("fleet-credentials"))).toHaveLength(1);
   });
@@ -122,7 +122,7 @@ describe("a member that leads in a cloud", () => {
     const condition = { area: "credentials", tag: "Credentials", code: "n2", requestId: "", message: "n2 has none" };
     bench.try({ type: "RaiseInstanceCondition", id: "home", ...condition }, memberOf("n2"));
     const runner = await start();
-    await expect.poll(() => fleetOf(bench.world).troubles, { timeout: 20_000 }).toEqual([]);
+    await expect.poll(() => conditionsOf(bench.world).troubles, { timeout: 20_000 }).toEqual([]);
     await runner.stop();
   });
 

@@ -1,8 +1,8 @@
 /** The controller of a cluster's cloud machines: connects to the cloud when this member leads, and again when the settings change. */
 import { clusters, theCluster } from "@aether/core/cluster/state";
-import { RaiseInstanceCondition, ResolveInstanceCondition } from "@aether/core/fleet/commands";
+import { RaiseInstanceCondition, ResolveInstanceCondition } from "@aether/core/instance-condition/commands";
 import { managesInstances } from "@aether/core/fleet/plan";
-import { fleetOf, instanceConditions } from "@aether/core/fleet/state";
+import { conditionsOf, instanceConditions } from "@aether/core/instance-condition/state";
 import type { Command } from "@aether/core/kernel/command";
 import type { Wakeup } from "@aether/core/kernel/controller";
 import type { Gateway } from "../gateway/gateway.ts";
@@ -96,7 +96,7 @@ class InstanceReconciler implements Reconciler {
     if (!isActive()) return cloud.close();
     const caughtUp = async (): Promise<boolean> => typeof (await gateway.barrier(caughtUpMs)) === "number";
     this.#connected = { cloud, executor: new FleetExecutor({ ...this.#context, cluster, cloud, caughtUp, log, now }) };
-    for (const { area, tag } of fleetOf(world).troubles)
+    for (const { area, tag } of conditionsOf(world).troubles)
       if (tag === "Credentials") await submit(ResolveInstanceCondition.of(cluster.name, { area }));
   }
 

@@ -1,5 +1,5 @@
 import { windowMs } from "@aether/core/fleet/plan";
-import { fleetOf } from "@aether/core/fleet/state";
+import { conditionsOf } from "@aether/core/instance-condition/state";
 import { value as reveal } from "effect/Redacted";
 import { describe, expect, it } from "vitest";
 import { aws, hetzner, nodesAt, onDuty, settle, turn, vendors, worldOf } from "./testing/vendors.ts";
@@ -56,7 +56,7 @@ describe("a leader's executor", () => {
     world.isAwake = true;
     await settle(world, executor, 60);
     expect([nodesAt(vendor), vendor.made()]).toEqual([["n1", "n2", "n3"], 3]);
-    expect(fleetOf(world.world).troubles).toMatchObject([{ area: "instances", tag: "Unheard", code: "n3" }]);
+    expect(conditionsOf(world.world).troubles).toMatchObject([{ area: "instances", tag: "Unheard", code: "n3" }]);
     world.isAwake = false;
     while (world.rowOf("n3")?.attempt === 1) await settle(world, executor, 1);
   });
@@ -206,12 +206,12 @@ describe("what the vendor refuses", () => {
     world.say({ type: "ScaleCluster", id: "conform", size: 4 });
     await settle(world, executor, 40);
     expect(world.rowOf("n4")).toMatchObject({ state: "wanted", attempt: 1 });
-    expect(fleetOf(world.world).troubles).toMatchObject([{ area: "credentials", tag: "Auth" }]);
+    expect(conditionsOf(world.world).troubles).toMatchObject([{ area: "credentials", tag: "Auth" }]);
     expect(world.lines.filter((line) => line.includes("command=RaiseInstanceCondition"))).toHaveLength(1);
     await executor.stop();
     await settle(world, world.executor(1), 20);
     expect(world.rowOf("n4")).toMatchObject({ state: "enrolled", attempt: 1 });
-    expect(fleetOf(world.world).troubles).toEqual([]);
+    expect(conditionsOf(world.world).troubles).toEqual([]);
   });
 
   it("tells nobody what is in user data", async () => {
@@ -221,7 +221,7 @@ describe("what the vendor refuses", () => {
     world.say({ type: "ScaleCluster", id: "conform", size: 4 });
     await settle(world, executor, 3);
     const token = reveal(world.joins.joinFileOf({ node: "n4", attempt: 1 }).token);
-    const shown = JSON.stringify([world.rowOf("n4"), fleetOf(world.world), world.lines]);
+    const shown = JSON.stringify([world.rowOf("n4"), conditionsOf(world.world), world.lines]);
     expect(shown).toContain("n4");
     expect([shown.includes(token), shown.includes("fleet-test-secret")]).toEqual([false, false]);
   });

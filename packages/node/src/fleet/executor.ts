@@ -2,9 +2,9 @@
  * Carries out the plans for instances, a few calls at once, and records what came of them. An intent is in the log before its call, so a new
  * leader finds what the old one had begun and repeats it: every call is idempotent. An executor lives for one leadership at most.
  */
-import { RaiseInstanceCondition, ResolveInstanceCondition } from "@aether/core/fleet/commands";
+import { RaiseInstanceCondition, ResolveInstanceCondition } from "@aether/core/instance-condition/commands";
 import { planNodes, type Call, type FleetSettings, type Observation } from "@aether/core/fleet/plan";
-import { fleetOf } from "@aether/core/fleet/state";
+import { conditionsOf } from "@aether/core/instance-condition/state";
 import { WantInstance } from "@aether/core/instance/commands";
 import { instances, type InstanceRow } from "@aether/core/instance/state";
 import type { Command } from "@aether/core/kernel/command";
@@ -235,7 +235,7 @@ export class FleetExecutor {
   async #resolve(): Promise<void> {
     const { world, cluster } = this.#p;
     if (this.#conditions.size > 0) return;
-    for (const { area } of fleetOf(world).troubles) await this.#submit(ResolveInstanceCondition.of(cluster.name, { area }));
+    for (const { area } of conditionsOf(world).troubles) await this.#submit(ResolveInstanceCondition.of(cluster.name, { area }));
   }
 }
 

@@ -3,7 +3,7 @@ import { clusterLabels } from "@aether/cloud/labels";
 import { hetznerSpec, makeHetznerWorld } from "@aether/cloud/testing/hetzner/world";
 import { run } from "@aether/cloud/testing/fault-matrix";
 import type { Labels } from "@aether/cloud/provider";
-import { fleetOf } from "@aether/core/fleet/state";
+import { conditionsOf } from "@aether/core/instance-condition/state";
 import { describe, expect, it } from "vitest";
 import { makeJoins } from "../enrolment/joins.ts";
 import { lookEveryMs, makeBalancer } from "./balancer.ts";
@@ -70,7 +70,7 @@ describe("the load balancer", () => {
     await looks(world, executor, 30);
     expect(behind()).toEqual(ids("n1", "n2", "n3"));
     expect(intents()).toBe(1);
-    expect(fleetOf(world.world).targets).toMatchObject({ balancer: "front", done: { added: 3, removed: 0 } });
+    expect(conditionsOf(world.world).targets).toMatchObject({ balancer: "front", done: { added: 3, removed: 0 } });
     world.say({ type: "DrainNode", id: "n3" });
     await looks(world, executor, 3);
     expect(behind()).toEqual(ids("n1", "n2"));
@@ -118,7 +118,7 @@ describe("the load balancer", () => {
     [world.leader, world.term] = [2, 2];
     await looks(world, world.executor(2), 3);
     expect(behind()).toEqual(ids("n1", "n2", "n3"));
-    expect(fleetOf(world.world).targets?.done).toMatchObject({ added: 3 });
+    expect(conditionsOf(world.world).targets?.done).toMatchObject({ added: 3 });
   });
 
   it("that is not there is a condition, once, until it is", async () => {
@@ -127,11 +127,11 @@ describe("the load balancer", () => {
     fake.balancers.clear();
     const executor = world.executor(1);
     await looks(world, executor, 60);
-    expect(fleetOf(world.world).troubles).toMatchObject([{ area: "load_balancer" }]);
+    expect(conditionsOf(world.world).troubles).toMatchObject([{ area: "load_balancer" }]);
     expect(world.lines.filter((line) => line.includes("command=RaiseInstanceCondition"))).toHaveLength(1);
     if (front !== undefined) fake.balancers.set(balancer, front);
     await looks(world, executor, 5, 700_000);
-    expect([behind(), fleetOf(world.world).troubles]).toEqual([ids("n1", "n2", "n3"), []]);
+    expect([behind(), conditionsOf(world.world).troubles]).toEqual([ids("n1", "n2", "n3"), []]);
   });
 });
 
@@ -141,17 +141,17 @@ describe("the orphan scan", () => {
     world.tasks = ({ compute }) => [makeOrphanScan({ cluster, world: world.world, compute, now: world.vendor.clock.now })];
     const executor = world.executor(1);
     await looks(world, executor, 3, orphanScanEveryMs);
-    expect(fleetOf(world.world).troubles).toEqual([]);
+    expect(conditionsOf(world.world).troubles).toEqual([]);
     const client = vendorWorld.client();
     const spec = hetznerSpec("n9", { userData: redact("#cloud-config\n") });
     const { instance } = await run(client.compute.ensure(spec));
     await looks(world, executor, 1, orphanScanEveryMs);
-    expect(fleetOf(world.world).troubles).toEqual([]);
+    expect(conditionsOf(world.world).troubles).toEqual([]);
     await looks(world, executor, 3, orphanScanEveryMs);
-    expect(fleetOf(world.world).troubles).toMatchObject([{ area: "instances", tag: "Stray", code: instance.id }]);
+    expect(conditionsOf(world.world).troubles).toMatchObject([{ area: "instances", tag: "Stray", code: instance.id }]);
     expect(await run(client.compute.list(clusterLabels(cluster.name)))).toHaveLength(4);
     fake.servers.delete(Number(instance.id));
     await looks(world, executor, 4, orphanScanEveryMs * 3);
-    expect(fleetOf(world.world).troubles).toEqual([]);
+    expect(conditionsOf(world.world).troubles).toEqual([]);
   });
 });

@@ -1,4 +1,5 @@
 /** Functions that versions 0.1.0 and 0.2.0 exported. No route uses them: routes declare `read`, `list` and `command`. */
+import { RecordDrill } from "@aether/core/backup-job/commands";
 import type * as shapes from "@aether/core/backup-job/shapes";
 import { theCluster } from "@aether/core/cluster/state";
 import { reject, type Rejection } from "@aether/core/kernel/command";
@@ -101,7 +102,7 @@ export async function readAudit(d: OperationDeps, from: number, limit: number | 
 }
 
 export const recordDrill = (d: BackupDeps, asked: Asked, result: typeof shapes.DrillRequest.Type): Promise<Written | Rejection> =>
-  submitCommand(d, asked, { type: "RecordDrill", id: d.cluster.name, ...result });
+  submitCommand(d, asked, RecordDrill.unparsed(d.cluster.name, result));
 
 export async function readRestoration(d: BackupDeps, id: string): Promise<Record<string, unknown> | Rejection> {
   const point = await readPoint(d, "linearizable");

@@ -1,7 +1,7 @@
 /** What the leader reports of the instances as a whole. The id is the cluster's name. */
 import { defineCommand } from "../kernel/define.ts";
 import { ClusterName } from "../kernel/fields.ts";
-import { FleetArea, reconciled, targetsWanted, troubled } from "./events.ts";
+import { ConditionArea, reconciled, targetsWanted, conditionFields } from "./events.ts";
 
 const member = { roles: ["member"], id: ClusterName } as const;
 
@@ -9,13 +9,13 @@ export const RaiseInstanceCondition = defineCommand({
   ...member,
   type: "RaiseInstanceCondition",
   formerly: { type: "RecordTrouble", until: 3 },
-  fields: troubled,
+  fields: conditionFields,
 });
 export const ResolveInstanceCondition = defineCommand({
   ...member,
   type: "ResolveInstanceCondition",
   formerly: { type: "MendTrouble", until: 3 },
-  fields: { area: FleetArea },
+  fields: { area: ConditionArea },
 });
 export const WantTargets = defineCommand({ ...member, type: "WantTargets", fields: targetsWanted });
 /** Refused: `stale` when others are wanted by now. */

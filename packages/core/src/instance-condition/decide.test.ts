@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
 import type { Command } from "../kernel/command.ts";
 import { memberOf, readyCluster } from "../testing/rules-bench.ts";
-import { fleetOf } from "./state.ts";
+import { conditionsOf } from "./state.ts";
 
 const n1 = memberOf("n1");
-const trouble = (area: string, code: string, requestId = "r-1"): Command => ({
+const condition = (area: string, code: string, requestId = "r-1"): Command => ({
   type: "RaiseInstanceCondition",
   id: "home",
   area,
@@ -15,13 +15,13 @@ const trouble = (area: string, code: string, requestId = "r-1"): Command => ({
 });
 
 describe("what stands in the leader's way", () => {
-  it("is said once for each reason, whatever the request was called, until it is mended", () => {
+  it("is said once for each reason, whatever the request was called, until it is resolved", () => {
     const b = readyCluster(3);
-    expect(b.outcome(trouble("credentials", "a"), n1)).toEqual(["InstanceConditionRaised"]);
-    expect(b.outcome(trouble("credentials", "a", "r-2"), n1)).toEqual([]);
-    expect(b.outcome(trouble("load_balancer", "a"), n1)).toEqual(["InstanceConditionRaised"]);
-    expect(b.outcome(trouble("credentials", "b"), n1)).toEqual(["InstanceConditionRaised"]);
-    expect(fleetOf(b.world).troubles.map(({ area, code }) => [area, code])).toEqual([
+    expect(b.outcome(condition("credentials", "a"), n1)).toEqual(["InstanceConditionRaised"]);
+    expect(b.outcome(condition("credentials", "a", "r-2"), n1)).toEqual([]);
+    expect(b.outcome(condition("load_balancer", "a"), n1)).toEqual(["InstanceConditionRaised"]);
+    expect(b.outcome(condition("credentials", "b"), n1)).toEqual(["InstanceConditionRaised"]);
+    expect(conditionsOf(b.world).troubles.map(({ area, code }) => [area, code])).toEqual([
       ["load_balancer", "a"],
       ["credentials", "b"],
     ]);
@@ -29,8 +29,8 @@ describe("what stands in the leader's way", () => {
       "InstanceConditionResolved",
     ]);
     expect(b.outcome({ type: "ResolveInstanceCondition", id: "home", area: "credentials" }, n1)).toEqual([]);
-    expect(fleetOf(b.world).troubles).toHaveLength(1);
-    expect(b.outcome({ ...trouble("credentials", "a"), id: "away" }, n1)).toBe("not_found");
+    expect(conditionsOf(b.world).troubles).toHaveLength(1);
+    expect(b.outcome({ ...condition("credentials", "a"), id: "away" }, n1)).toBe("not_found");
   });
 });
 
@@ -47,7 +47,7 @@ describe("who is behind the load balancer", () => {
     b.try(want("n2", "n1"), n1);
     const first = b.world.index;
     expect(b.outcome(want("n1", "n2"), n1)).toEqual([]);
-    expect(fleetOf(b.world).targets).toMatchObject({ targets: [{ node: "n1" }, { node: "n2" }], done: null });
+    expect(conditionsOf(b.world).targets).toMatchObject({ targets: [{ node: "n1" }, { node: "n2" }], done: null });
     b.try(want("n1"), n1);
     const second = b.world.index;
     const receipt = (request: number): Command => ({ type: "RecordTargets", id: "home", request, added: 1, removed: 1 });

@@ -6,10 +6,10 @@ import { sizeMax } from "../kernel/grammar.ts";
 
 export const areas = ["credentials", "instances", "load_balancer"] as const;
 export type Area = (typeof areas)[number];
-export const FleetArea = Schema.Literals(areas).annotate({ expected: `one of ${areas.join(", ")}` });
+export const ConditionArea = Schema.Literals(areas).annotate({ expected: `one of ${areas.join(", ")}` });
 
-export const troubled = {
-  area: FleetArea,
+export const conditionFields = {
+  area: ConditionArea,
   /** Of the CloudError; "Credentials" where there is none to ask with. */
   tag: diagnostic(32),
   code: diagnostic(256),
@@ -23,14 +23,14 @@ export const InstanceConditionRaised = defineEvent({
   formerly: { type: "FleetTroubled", until: 3 },
   v: 1,
   level: 1,
-  fields: troubled,
+  fields: conditionFields,
 });
 export const InstanceConditionResolved = defineEvent({
   type: "InstanceConditionResolved",
   formerly: { type: "FleetMended", until: 3 },
   v: 1,
   level: 1,
-  fields: { area: FleetArea },
+  fields: { area: ConditionArea },
 });
 
 const target = Schema.Struct({ node: NodeName, instance: text(512) });
@@ -42,5 +42,5 @@ export const TargetsWanted = defineEvent({ type: "TargetsWanted", v: 1, level: 1
 export const reconciled = { request: Index, added: Index, removed: Index } as const;
 export const TargetsReconciled = defineEvent({ type: "TargetsReconciled", v: 1, level: 1, fields: reconciled });
 
-export const fleetEvents = [InstanceConditionRaised, InstanceConditionResolved, TargetsWanted, TargetsReconciled];
-export type FleetEvent = EventOf<(typeof fleetEvents)[number]>;
+export const conditionEvents = [InstanceConditionRaised, InstanceConditionResolved, TargetsWanted, TargetsReconciled];
+export type ConditionEvent = EventOf<(typeof conditionEvents)[number]>;

@@ -5,7 +5,7 @@ import { instanceStates } from "../instance/transitions.ts";
 import { consistency, Count } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
 import { areas } from "./events.ts";
-import { fleetOf } from "./state.ts";
+import { conditionsOf } from "./state.ts";
 
 const Text = Schema.String;
 /** Of a vendor's refusal; code and requestId are "" where it gave none. */
@@ -64,7 +64,7 @@ export const fleetRoutes = routeGroup("instances", "Machines, as the leader want
     read: (world, request) => {
       const rows = [...world.all(instances)].toSorted((a, b) => (a.id < b.id ? -1 : 1));
       const shown = rows.map(({ row, version, index, at }) => ({ ...row, version, index, at }));
-      return { index: request.index, instances: shown, ...fleetOf(world) };
+      return { index: request.index, instances: shown, ...conditionsOf(world) };
     },
   }),
 });

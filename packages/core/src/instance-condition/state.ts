@@ -1,7 +1,7 @@
 /** The machines of a cluster as a whole, one row, whose id is the cluster's name. */
 import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Table, World } from "../kernel/world.ts";
-import type { Area, FleetEvent } from "./events.ts";
+import type { Area, ConditionEvent } from "./events.ts";
 
 export interface InstanceCondition {
   readonly area: Area;
@@ -30,24 +30,29 @@ export interface Targets {
   readonly done: { readonly added: number; readonly removed: number; readonly at: number } | null;
 }
 
-export interface FleetRow {
+export interface ConditionsRow {
   /** At most one of each area. */
   readonly troubles: readonly InstanceCondition[];
   readonly targets: Targets | null;
 }
 
-export const instanceConditions: Table<FleetRow> = { name: "fleet" };
+/** The name `fleet` and the key `troubles` are stored, and so stay as released. */
+export const instanceConditions: Table<ConditionsRow> = { name: "fleet" };
 
-const empty: FleetRow = { troubles: [], targets: null };
+const empty: ConditionsRow = { troubles: [], targets: null };
 
 /** The row of a world; empty where nothing ever happened. */
-export function fleetOf(world: World): FleetRow {
+export function conditionsOf(world: World): ConditionsRow {
   for (const { row } of world.all(instanceConditions)) return row;
   return empty;
 }
 
 /** Throws on an event that is not of this noun. */
-export function evolveFleet(before: FleetRow | undefined, event: FleetEvent, { index, at }: EventContext): FleetRow {
+export function evolveConditions(
+  before: ConditionsRow | undefined,
+  event: ConditionEvent,
+  { index, at }: EventContext,
+): ConditionsRow {
   const row = before ?? empty;
   switch (event.type) {
     case "InstanceConditionRaised": {
