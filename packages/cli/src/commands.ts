@@ -1,4 +1,5 @@
 /** Every command of `aether`, as data: a table for each group. What a command does is loaded only when it runs. */
+import { agentCommands } from "./agent/commands.ts";
 import { backupCommands } from "./backup/commands.ts";
 import { cloudCommands } from "./cloud/commands.ts";
 import { clusterCommands } from "./cluster/commands.ts";
@@ -17,6 +18,7 @@ export const groups: readonly Group[] = [
   { path: ["context"], summary: "Which cluster the commands talk to" },
   { path: ["operator"], summary: "The people who may use a cluster" },
   { path: ["node"], summary: "The members of a cluster and their duty" },
+  { path: ["agent"], summary: "Make more boxes nodes of a cluster" },
   { path: ["settings"], summary: "Versioned values, replicated to every member" },
   { path: ["thresholds"], summary: "Warning and critical levels for alerts" },
   { path: ["backup"], summary: "Back up the cluster's state to git, and restore it" },
@@ -81,6 +83,7 @@ export const commands: readonly CommandSpec[] = [
   ...contextCommands,
   ...operatorCommands,
   ...nodeCommands,
+  ...agentCommands,
   ...hostCommands,
   ...settingCommands,
   ...backupCommands,

@@ -1,0 +1,3 @@
+import type { CommandSpec } from "../shell/command.ts";
+
+export const agentCommands: readonly CommandSpec[] = [];
