@@ -15,6 +15,8 @@ export interface Done {
 
 export class RulesBench {
   readonly world: PlainWorld = makePlainWorld(registry);
+  /** The time that rules are given. */
+  now = 1_000;
   /** All events so far, entry by entry. */
   readonly entries: (readonly DomainEvent[])[] = [];
 
@@ -25,7 +27,7 @@ export class RulesBench {
     if (!type.roles.includes(actor.role)) throw new Error(`${actor.role} may not issue ${input.type}`);
     const command = type.parse(input);
     if ("rejected" in command) throw new Error(JSON.stringify(command));
-    const context: DecideContext = { actor, at: 1_000, bits: "0".repeat(32) };
+    const context: DecideContext = { actor, at: this.now, bits: "0".repeat(32) };
     const decision = type.decide(this.world, command, context);
     if ("rejected" in decision) return decision;
     this.entries.push(decision.events);

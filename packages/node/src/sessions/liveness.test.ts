@@ -1,0 +1,157 @@
+/** Heartbeats, contact and leases, between the real agent, hub and leader. */
+import { leaseMs, leaseWaitMs } from "@aether/core/agent-protocol/times";
+import { RevokeAgent } from "@aether/core/agent/commands";
+import { beforeEach, describe, expect, it } from "vitest";
+import { PlaceJob } from "./testing/job-noun.ts";
+import { joinBox, LabBox } from "./testing/lab-box.ts";
+import { Lab } from "./testing/lab.ts";
+
+let lab: Lab;
+let box: LabBox;
+beforeEach(async () => {
+  lab = new Lab();
+  box = await joinBox(lab, "box");
+});
+
+/** Milliseconds until it holds; Infinity after `withinMs`. */
+async function timeUntil(holds: () => boolean, withinMs = 120_000): Promise<number> {
+  for (let ms = 0; ms <= withinMs; ms += 250) {
+    if (holds()) return ms;
+    await lab.clock.advance(250);
+  }
+  return Infinity;
+}
+
+const secondsUntil = async (contact: string) => Math.round((await timeUntil(() => box.row?.contact === contact)) / 1_000);
+const between = (low: number, high: number) => (value: number) => value >= low && value <= high;
+
+describe("heartbeats", () => {
+  it("write nothing, and cost the leader one message a second for each member", async () => {
+    for (const name of ["b", "c", "d"]) await joinBox(lab, name);
+    const [entries, told] = [lab.entries.length, lab.told.length];
+    expect(await timeUntil(() => !box.hasLease, 59_750)).toBe(Infinity);
+    expect([lab.entries.length - entries, lab.told.length - told]).toEqual([0, 120]);
+  });
+
+  it.each(["cut", "lagging"] as const)(
+    "are not confirmed by a member that is %s: the agent moves, and keeps its lease",
+    async (state) => {
+      lab.members[0].state = state;
+      lab.submit(PlaceJob.of("web", { node: "box", text: "v1", needs: 3 }));
+      const entries = lab.entries.length;
+      expect(await timeUntil(() => !box.hasLease, 40_000)).toBe(Infinity);
+      expect([box.agent.session.member, box.jobs, lab.entries.length]).toEqual([
+        lab.members[1].address,
+        { "job/web": "v1" },
+        entries,
+      ]);
+    },
+  );
+
+  it("outlast a short election in the same session", async () => {
+    lab.depose();
+    await lab.clock.advance(3_500);
+    lab.elect();
+    await lab.clock.advance(20_000);
+    expect([box.agent.session.fault, box.hasLease]).toEqual(["", true]);
+  });
+});
+
+describe("silence", () => {
+  it("is suspected after 12 s and lost after 30 s, changes no duty, and ends with a word", async () => {
+    box.plugged = false;
+    expect(await secondsUntil("suspected")).toSatisfy(between(11, 12));
+    expect(await secondsUntil("lost")).toBe(18);
+    box.plugged = true;
+    expect(await timeUntil(() => box.hasLease)).toBeLessThan(20_000);
+    expect(lab.eventsOf("box").slice(2)).toEqual(["AgentAdmitted", "AgentSuspected", "AgentLost", "AgentReturned"]);
+  });
+
+  it("counts later when the agent's member fell silent", async () => {
+    lab.members[0].state = "cut";
+    box.plugged = false;
+    expect(await secondsUntil("suspected")).toSatisfy(between(17, 18));
+  });
+
+  it.each([
+    [20, 32],
+    [300, 72],
+  ])("after an outage of %i s is suspected %i s after the election", async (outage, expected) => {
+    box.agent.stop();
+    lab.depose();
+    await lab.clock.advance(outage * 1_000);
+    lab.elect();
+    expect(await secondsUntil("suspected")).toSatisfy(between(expected, expected + 1));
+  });
+
+  it("is not held against agents when the leader itself stood still", async () => {
+    lab.clock.skip(120_000);
+    expect(await timeUntil(() => box.row?.contact !== "reachable", 30_000)).toBe(Infinity);
+    expect(lab.eventsOf("box")).not.toContain("AgentLost");
+  });
+});
+
+describe("a lease", () => {
+  it("counts from sending the heartbeat, however late the answer is", async () => {
+    const sentAt: number[] = [];
+    box.restart({ telemetry: () => sentAt.push(lab.clock.now()) });
+    await lab.clock.advance(10);
+    lab.hasQuorum = false;
+    await lab.clock.advance(3_000);
+    lab.hasQuorum = true;
+    await timeUntil(() => box.hasLease);
+    expect([box.agent.orders.leaseUntil - leaseMs]).toEqual(sentAt);
+  });
+
+  it("is not renewed by a leader without a quorum", async () => {
+    lab.hasQuorum = false;
+    expect(await timeUntil(() => !box.hasLease)).toBeLessThan(leaseMs);
+  });
+
+  it("is waited for anew by a new leader", async () => {
+    box.plugged = false;
+    await lab.clock.advance(25_000);
+    lab.depose();
+    lab.elect();
+    expect(await timeUntil(() => box.row?.contact === "lost")).toSatisfy(between(leaseWaitMs, 32_000));
+  });
+
+  it("is not renewed while the verdict `lost` is on its way into the log", async () => {
+    box.plugged = false;
+    await secondsUntil("suspected");
+    lab.commitMs = 4_000;
+    await lab.clock.advance(18_500);
+    box.plugged = true;
+    box.restart();
+    expect(await timeUntil(() => box.hasLease)).toBeLessThan(20_000);
+    expect(
+      lab
+        .eventsOf("box")
+        .filter((type) => type !== "AgentReported")
+        .slice(-2),
+    ).toEqual(["AgentLost", "AgentReturned"]);
+  });
+
+  it("is never held by two copies of one disk, and goes back to the one that is left", async () => {
+    const copy = new LabBox(lab, { ...box.identity, addresses: [lab.members[1].address] });
+    copy.start({ boot: "copy" });
+    expect(await timeUntil(() => copy.hasLease)).toSatisfy(between(leaseWaitMs, 40_000));
+    expect(box.hasLease).toBe(false);
+    copy.agent.stop();
+    expect(await timeUntil(() => box.hasLease, 200_000)).toBeLessThan(200_000);
+  });
+
+  it("of a revoked box runs out before the next holder of its name gets one", async () => {
+    box.plugged = false;
+    lab.submit(RevokeAgent.of("box", {}));
+    const next = await joinBox(lab, "box");
+    expect(await timeUntil(() => next.hasLease)).toSatisfy(between(leaseWaitMs, 40_000));
+  });
+
+  it("comes at once after a boot when the agent was lost", async () => {
+    box.agent.stop();
+    await secondsUntil("lost");
+    box.start({ boot: "second" });
+    expect(await timeUntil(() => box.hasLease)).toBeLessThan(7_000);
+  });
+});
