@@ -1,5 +1,4 @@
 /** `aetherd`: the daemon of a node. Everything it needs comes in one file or one environment variable. */
-import { main } from "./daemon/main.ts";
 
 /** The oldest node that runs this, as in packages/cli/bin/launch.js, which bin/aetherd.js hands over with. */
 const oldest = [22, 19] as const;
@@ -10,4 +9,7 @@ if (major < oldest[0] || (major === oldest[0] && minor < oldest[1])) {
   await new Promise(() => {});
 }
 
-await main(process.argv.slice(2), process.env);
+// An agent loads nothing of a member.
+const args = process.argv.slice(2);
+if (args[0] === "agent") process.exit(await (await import("./daemon/agent-main.ts")).agentMain(args.slice(1), process.env));
+await (await import("./daemon/main.ts")).main(args, process.env);

@@ -3,9 +3,7 @@ import * as Schema from "effect/Schema";
 import { Count, named, pageOfLog, RestartAnswer, TrueOrFalse } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
 import { MemberRelease } from "../upgrade/release.ts";
-
-/** Lines of its log that a daemon keeps for its readers. */
-export const logLinesMax = 2_000;
+import { logLinesMax } from "./log-limit.ts";
 
 const everyone = ["member", "agent", "operator", "viewer"] as const;
 const Members = Schema.Array(Count);

@@ -2,6 +2,7 @@
 import { agentFrameBytesMax, successionStatement, type Frame, type MemberFrame } from "@aether/core/agent-protocol/frames";
 import type { Report } from "@aether/core/agent/events";
 import { compareEpochs, type Epoch } from "@aether/core/kernel/view";
+import { addedAddresses } from "./join-settings.ts";
 import type { AgentIdentity, AgentPorts, Ending, Orders, View } from "./ports.ts";
 import { Receipts } from "./receipts.ts";
 import { Uplink } from "./uplink.ts";
@@ -75,6 +76,13 @@ export class Agent {
   leave(): void {
     this.#leaving = true;
     this.#uplink.send({ t: "leave" });
+  }
+
+  /** Stores more addresses of members, and dials them from the next attempt on. */
+  addAddresses(more: readonly string[]): void {
+    const { identity } = this.#told;
+    if (more.every((address) => identity.addresses.includes(address))) return;
+    this.#learn({ identity: { ...identity, addresses: addedAddresses(identity.addresses, more) } });
   }
 
   /** Sends the states that the cluster does not have yet. */

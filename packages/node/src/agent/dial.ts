@@ -1,7 +1,7 @@
 /** An agent's connections: TLS first, then a check of the server, and only then the websocket. */
 import { X509Certificate, type KeyObject } from "node:crypto";
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
-import { sessionAlpn, sessionPath } from "@aether/core/agent-protocol/endpoint";
+import { agentAddressOf, sessionAlpn, sessionPath } from "@aether/core/agent-protocol/endpoint";
 import { memberFrameBytesMax, type Link } from "@aether/core/agent-protocol/frames";
 import { parseAddress } from "@aether/core/kernel/address";
 import { WebSocket } from "ws";
@@ -11,7 +11,9 @@ import type { AgentPorts, DialEvents } from "./ports.ts";
 /** The id of the server's cluster, or why it is not believed. */
 export type ServerCheck = (socket: TLSSocket) => string | Error;
 
-/** For the holder of this private key. */
+const apiPort = "this is not the member's port for agents";
+
+/** For the holder of this private key. A member's API port leads on to its port for agents. */
 export function makeDial(key: string): AgentPorts["dial"] {
   let parsed: { readonly cert: string; readonly context: SecureContext; readonly caKey: KeyObject } | undefined;
   return (address, { ca, certificate: cert }, events) => {
@@ -27,7 +29,12 @@ export function makeDial(key: string): AgentPorts["dial"] {
       const shown = socket.getPeerX509Certificate();
       return (shown && clusterOfMember(shown, caKey)) ?? new Error("the server is no member of this cluster");
     };
-    return openLink(address, context, check, events);
+    const onClose = (why: string): void => {
+      if (why === apiPort) link = openLink(agentAddressOf(address), context, check, events);
+      else events.onClose(why);
+    };
+    let link = openLink(address, context, check, { ...events, onClose });
+    return { send: (text) => link.send(text), close: () => link.close() };
   };
 }
 
@@ -50,7 +57,7 @@ export function openLink(address: string, secureContext: SecureContext, check: S
   socket.once("secureConnect", () => {
     const clusterId = check(socket);
     if (clusterId instanceof Error) return fail(clusterId.message);
-    if (socket.alpnProtocol !== sessionAlpn) return fail("this is not the member's port for agents");
+    if (socket.alpnProtocol !== sessionAlpn) return fail(apiPort);
     socket.setNoDelay();
     websocket = new WebSocket(`wss://member${sessionPath}`, {
       createConnection: () => socket,

@@ -15,6 +15,8 @@ export interface JoinRequest {
   readonly name: string;
   /** Private key, PEM. Store it first: with the same key an attempt can be repeated. */
   readonly key: string;
+  /** Ends the attempt as `unreachable`. */
+  readonly signal?: AbortSignal;
 }
 
 export interface JoinRefusal {
@@ -32,14 +34,15 @@ const attemptMs = 15_000;
 
 export async function joinOnce(r: JoinRequest): Promise<AgentIdentity | JoinRefusal> {
   const frame: AgentFrame = { t: "join", secret: r.token.secret, name: r.name, request: await certificateRequest(r.key, r.name) };
-  const first = await exchange(r.address, r.token, frame);
-  return "reason" in first && first.reason === "api_port" ? exchange(agentAddressOf(r.address), r.token, frame) : first;
+  const first = await exchange(r.address, r, frame);
+  return "reason" in first && first.reason === "api_port" ? exchange(agentAddressOf(r.address), r, frame) : first;
 }
 
-function exchange(address: string, token: Token, join: AgentFrame): Promise<AgentIdentity | JoinRefusal> {
+function exchange(address: string, { token, signal }: JoinRequest, join: AgentFrame): Promise<AgentIdentity | JoinRefusal> {
   return new Promise((resolve) => {
     const finish = (result: AgentIdentity | JoinRefusal): void => {
       clearTimeout(timer);
+      signal?.removeEventListener("abort", giveUp);
       link.close();
       resolve(result);
     };
@@ -49,6 +52,8 @@ function exchange(address: string, token: Token, join: AgentFrame): Promise<Agen
         message: `cannot reach ${address}: ${why}`,
         hint: "check the address, and that no firewall closes the port",
       });
+    const giveUp = (): void => unreachable("no answer in time");
+    signal?.addEventListener("abort", giveUp);
     const timer = setTimeout(() => unreachable(`no answer within ${attemptMs / 1_000} s`), attemptMs);
     const check = (socket: TLSSocket): string | Error => {
       const refusal = serverRefusal(socket, address, token);
@@ -67,6 +72,7 @@ function exchange(address: string, token: Token, join: AgentFrame): Promise<Agen
         finish({ name, clusterId, origin, generation, ca, certificate, addresses: [address] });
       },
     });
+    if (signal?.aborted === true) giveUp();
   });
 }
 

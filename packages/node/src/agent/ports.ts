@@ -12,7 +12,7 @@ export interface AgentIdentity {
   /** PEM. */
   readonly ca: string;
   readonly certificate: string;
-  /** Agent ports that a person named, "host:port". They are dialled besides those of the view. */
+  /** Members that a person named, "host:port". They are dialled besides those of the view. */
   readonly addresses: readonly string[];
   /** Why it is no agent any more. */
   readonly ended?: Ending;

@@ -13,6 +13,7 @@ Examples:
   aetherd --config /var/lib/aether/node.json
   AETHER_NODE_CONFIG="$(cat node.json)" aetherd
   aetherd --birth /etc/aether/birth.json
+  aetherd agent --help
 
 Options:
   --config FILE   the node's configuration (JSON); without it, AETHER_NODE_CONFIG holds the JSON itself

@@ -1,0 +1,111 @@
+/** An agent's data folder: docs/internals/files.md. Only the holder of the lock writes. */
+import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
+import { chmod, mkdir, readdir, readFile, rm } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { AgentFault, shellWord, type AgentDisk } from "./host.ts";
+import { makeKey } from "./keys.ts";
+import type { AgentIdentity, View } from "./ports.ts";
+
+export const systemFolder = "/var/lib/aether-agent";
+
+const format = 1;
+const files = { identity: "agent.json", key: "agent.key", view: "view.json" };
+
+export class AgentFolder {
+  readonly path: string;
+  readonly #disk: AgentDisk;
+
+  constructor(path: string, disk: AgentDisk) {
+    this.path = resolve(path);
+    this.#disk = disk;
+  }
+
+  /** Makes the folder if it is missing, and holds its lock during `work`. */
+  async locked<T>(work: () => Promise<T>): Promise<T> {
+    await mkdir(this.path, { recursive: true, mode: 0o700 });
+    // A folder with other content, such as /tmp, is not ours to close.
+    if ((await readdir(this.path)).length === 0) await chmod(this.path, 0o700);
+    const lock = await this.#disk.takeLock(join(this.path, "agent.lock"));
+    if ("pid" in lock)
+      throw new AgentFault(
+        "in-use",
+        `process ${lock.pid} uses ${this.path}`,
+        "stop it, or choose another folder with --data-dir",
+      );
+    try {
+      return await work();
+    } finally {
+      await lock.release();
+    }
+  }
+
+  readIdentity = (): Promise<AgentIdentity | null> => this.#read(files.identity);
+  saveIdentity = (identity: AgentIdentity): Promise<void> => this.#save(files.identity, identity);
+  readView = (): Promise<View | null> => this.#read(files.view);
+  saveView = (view: View): Promise<void> => this.#save(files.view, view);
+
+  async keyOf({ certificate }: AgentIdentity): Promise<string> {
+    const key = await this.#key();
+    if (key !== null && new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key))) return key;
+    throw this.#damaged(files.key, "it is missing, or not the key of the agent's certificate");
+  }
+
+  /** The key of an earlier attempt, or a new one. Either is on disk. */
+  async keyForJoin(): Promise<{ readonly key: string; readonly isNew: boolean }> {
+    const stored = await this.#key();
+    const key = stored ?? makeKey();
+    await rm(join(this.path, files.view), { force: true });
+    await this.#disk.writeDurably(join(this.path, files.key), key);
+    return { key, isNew: stored === null };
+  }
+
+  /** The identity goes last, so that a new one never meets the old key or view. */
+  async clear(): Promise<void> {
+    for (const file of [files.view, files.key, files.identity]) await rm(join(this.path, file), { force: true });
+  }
+
+  async #key(): Promise<string | null> {
+    const text = await this.#text(files.key);
+    try {
+      return text !== null && createPrivateKey(text).asymmetricKeyType === "ec" ? text : null;
+    } catch {
+      return null;
+    }
+  }
+
+  #save(file: string, content: unknown): Promise<void> {
+    return this.#disk.writeDurably(join(this.path, file), `${JSON.stringify({ format, sha256: checksum(content), content })}\n`);
+  }
+
+  async #read<T>(file: string): Promise<T | null> {
+    const text = await this.#text(file);
+    if (text === null) return null;
+    let stored: { readonly format?: unknown; readonly sha256?: unknown; readonly content?: T } | null;
+    try {
+      stored = JSON.parse(text) as typeof stored;
+    } catch {
+      throw this.#damaged(file, "it is not JSON");
+    }
+    if (typeof stored?.format === "number" && stored.format > format) {
+      const message = `${join(this.path, file)} has format ${stored.format}, and this release reads format ${format}`;
+      throw new AgentFault("configuration", message, "install the newer release that wrote it");
+    }
+    if (stored?.content === undefined || stored.sha256 !== checksum(stored.content))
+      throw this.#damaged(file, "its checksum does not match");
+    return stored.content;
+  }
+
+  #text(file: string): Promise<string | null> {
+    return readFile(join(this.path, file), "utf8").catch((error: unknown) => {
+      if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
+      throw error;
+    });
+  }
+
+  #damaged(file: string, why: string): AgentFault {
+    const hint = `run \`aether agent leave --force --data-dir ${shellWord(this.path)}\`, then join with a new token`;
+    return new AgentFault("damaged", `${join(this.path, file)} is damaged: ${why}`, hint);
+  }
+}
+
+const checksum = (content: unknown): string => createHash("sha256").update(JSON.stringify(content)).digest("hex");

@@ -1,0 +1,30 @@
+/** What the program around an agent hands to it, and how the agent's process fails. */
+import type { AgentPorts } from "./ports.ts";
+
+export interface AgentHost {
+  readonly version: string;
+  readonly log: AgentPorts["log"];
+  /** Its lines from an index on, or with null the newest. */
+  readonly readLog: (from: number | null, limit: number) => readonly { readonly index: number; readonly line: string }[];
+}
+
+export interface AgentDisk {
+  /** Replaces a file whole, with mode 0600. */
+  readonly writeDurably: (path: string, text: string) => Promise<void>;
+  /** The lock, or who holds it. */
+  readonly takeLock: (path: string) => Promise<{ release(): Promise<void> } | { readonly pid: number }>;
+}
+
+export class AgentFault extends Error {
+  readonly kind: "configuration" | "damaged" | "in-use";
+  readonly hint: string;
+
+  constructor(kind: AgentFault["kind"], message: string, hint: string) {
+    super(message);
+    this.kind = kind;
+    this.hint = hint;
+  }
+}
+
+/** For a hint that is typed into a shell. */
+export const shellWord = (text: string): string => (/^[\w./:,=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);

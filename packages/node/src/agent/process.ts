@@ -1,0 +1,146 @@
+/** The life of an agent's process: it locks the folder, joins if it must, and runs until it is stopped or has ended. */
+import { randomUUID } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { agentLevel } from "@aether/core/agent-protocol/endpoint";
+import { Agent } from "./agent.ts";
+import { bootClock } from "./boot-clock.ts";
+import { serveControl, type AgentStatus, type ControlRequest } from "./control.ts";
+import { makeDial } from "./dial.ts";
+import type { AgentFolder } from "./folder.ts";
+import { AgentFault, type AgentHost } from "./host.ts";
+import { joinCluster } from "./join-cluster.ts";
+import type { JoinSettings } from "./join-settings.ts";
+import type { JoinRefusal } from "./join.ts";
+import { isSignedBy } from "./keys.ts";
+import { answerLog } from "./log-topic.ts";
+import type { AgentIdentity, AgentPorts, Ending, View } from "./ports.ts";
+import { emptyView, ownView } from "./view.ts";
+
+export type Outcome = "stopped" | Ending | JoinRefusal;
+
+const joinLogMs = 60_000;
+
+export class AgentProcess {
+  readonly #host: AgentHost;
+  readonly #folder: AgentFolder;
+  readonly #clock = bootClock();
+  readonly #stopping = new AbortController();
+  #running: { readonly agent: Agent; readonly name: string } | null = null;
+  #addresses: readonly string[];
+  #joinFault = "";
+
+  /** `addresses` are added to those that the folder has. */
+  constructor(host: AgentHost, folder: AgentFolder, addresses: readonly string[]) {
+    this.#host = host;
+    this.#folder = folder;
+    this.#addresses = addresses;
+  }
+
+  /** `settings` is called only if the folder has no identity. */
+  run(settings: () => JoinSettings): Promise<Outcome> {
+    return this.#folder.locked(async () => {
+      const close = await serveControl(this.#folder.path, (request) => this.#control(request));
+      try {
+        const identity = (await this.#folder.readIdentity()) ?? (await this.#join(settings()));
+        if ("reason" in identity) return this.#stopping.signal.aborted ? "stopped" : identity;
+        return identity.ended ?? (await this.#serve(identity));
+      } finally {
+        await close();
+      }
+    });
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+  }
+
+  async #join(settings: JoinSettings): Promise<AgentIdentity | JoinRefusal> {
+    const { log } = this.#host;
+    log.info("joining", { members: settings.addresses.join(",") });
+    let quietUntil = 0;
+    const result = await joinCluster(this.#folder, settings, this.#stopping.signal, ({ message }) => {
+      this.#joinFault = message;
+      if (this.#clock.now() < quietUntil) return;
+      quietUntil = this.#clock.now() + joinLogMs;
+      log.warn("not-joined", { why: message });
+    });
+    if (!("reason" in result)) log.info("joined", { node: result.name, cluster: result.clusterId });
+    return result;
+  }
+
+  async #serve(identity: AgentIdentity): Promise<Outcome> {
+    const { version, log, readLog } = this.#host;
+    const { signal } = this.#stopping;
+    const key = await this.#folder.keyOf(identity);
+    const view = await this.#storedView();
+    if (signal.aborted) return "stopped";
+    const ended = Promise.withResolvers<Outcome>();
+    signal.addEventListener("abort", () => ended.resolve("stopped"));
+    let saving = Promise.resolve();
+    const ports: AgentPorts = {
+      version,
+      log,
+      level: agentLevel,
+      boot: bootId(),
+      clock: this.#clock,
+      random: Math.random,
+      dial: makeDial(key),
+      isSignedBy,
+      saveIdentity: (next) => (saving = this.#folder.saveIdentity(next)),
+      saveView: (next) => (saving = signal.aborted ? saving : this.#folder.saveView(next)),
+      telemetry: () => undefined,
+      topics: new Map([["log", (body) => answerLog(readLog, body)]]),
+      onEnd: ended.resolve,
+    };
+    const agent = new Agent(ports, identity, view);
+    this.#running = { agent, name: identity.name };
+    log.info("started", { node: identity.name, version, duty: ownView(view, identity.name)?.duty ?? "unknown", ...view.epoch });
+    agent.start();
+    agent.addAddresses(this.#addresses);
+    const outcome = await ended.promise;
+    agent.stop();
+    this.stop();
+    // No write may outlast the lock.
+    await saving.catch(() => undefined);
+    return outcome;
+  }
+
+  /** A session's first view follows a read barrier, so it is never older than one that was lost. */
+  async #storedView(): Promise<View> {
+    try {
+      return (await this.#folder.readView()) ?? emptyView;
+    } catch (error) {
+      if (!(error instanceof AgentFault) || error.kind !== "damaged") throw error;
+      this.#host.log.warn("view-damaged", { why: error.message, next: "the agent waits for a member to send the current view" });
+      return emptyView;
+    }
+  }
+
+  #control(request: ControlRequest): AgentStatus {
+    const { agent, name = "" } = this.#running ?? {};
+    if (request.t === "stop") this.stop();
+    if (request.t === "leave") agent?.leave();
+    if (request.t === "addresses") {
+      this.#addresses = [...request.addresses];
+      agent?.addAddresses(this.#addresses);
+    }
+    const { view = emptyView, leaseUntil = 0 } = agent?.orders ?? {};
+    return {
+      pid: process.pid,
+      version: this.#host.version,
+      ...(agent?.session ?? { member: null, fault: this.#joinFault }),
+      duty: ownView(view, name)?.duty ?? null,
+      epoch: view === emptyView ? null : view.epoch,
+      lease: leaseUntil > this.#clock.now(),
+    };
+  }
+}
+
+/** Where the kernel has none, each start counts as a boot. That only delays the first lease. */
+function bootId(): string {
+  try {
+    return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
+  } catch {
+    return randomUUID();
+  }
+}

@@ -1,0 +1,102 @@
+/** `aetherd agent`: from command line and environment to a running agent and its exit code. */
+import { readFileSync } from "node:fs";
+import { parseArgs } from "node:util";
+import { takeLock } from "@aether/cloud/local/lock";
+import { AgentFolder, systemFolder } from "../agent/folder.ts";
+import { AgentFault } from "../agent/host.ts";
+import { checkedAddresses, checkedName, checkedToken, type JoinSettings } from "../agent/join-settings.ts";
+import { AgentProcess } from "../agent/process.ts";
+import { writeDurably } from "../member/durable-file.ts";
+import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
+import { LogTail } from "../process/log-tail.ts";
+import { standardLog } from "../process/log.ts";
+import { version } from "../process/version.ts";
+
+const usage = `aetherd agent: makes this box a node of a cluster
+
+Examples:
+  AETHER_JOIN=10.0.0.1:7401 AETHER_TOKEN_FILE=token.txt aetherd agent
+  aetherd agent --data-dir /srv/agent
+
+Options:
+  --data-dir DIR      default: STATE_DIRECTORY, else ${systemFolder}
+
+Environment:
+  AETHER_JOIN         members, as HOST:PORT with commas between them
+  AETHER_TOKEN        the token; ignored once the box has joined
+  AETHER_TOKEN_FILE   a file that holds the token
+  AETHER_NODE_NAME    default: from the host name
+
+Exit codes:
+    0   stopped on request, or the node has left
+    2   invalid configuration, or a damaged file
+   70   the data folder cannot be read or written
+   72   the node was revoked
+   73   the data folder is in use
+   74   the cluster refused the join
+`;
+
+const lockWaitMs = 1_000;
+const disk = { writeDurably, takeLock: (path: string) => takeLock(path, "agent", lockWaitMs) };
+
+export const agentFolder = (path: string): AgentFolder => new AgentFolder(path, disk);
+
+export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv): Promise<ExitCode> {
+  try {
+    if (!args.includes("--help") && !args.includes("-h")) return await runAgent(agentFolder(folderOf(args, env)), env);
+    process.stdout.write(usage);
+    return exitCodes.done;
+  } catch (error) {
+    if (error instanceof AgentFault) return refuse(error, error.kind === "in-use" ? exitCodes.inUse : exitCodes.usage);
+    if (!(error instanceof Error && "syscall" in error)) throw error;
+    const hint = "check its owner and the free space, or choose another folder with --data-dir";
+    return refuse({ message: `cannot use the data folder: ${error.message}`, hint }, exitCodes.fatal);
+  }
+}
+
+async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv): Promise<ExitCode> {
+  const tail = new LogTail(Date.now);
+  const log = standardLog({}, tail);
+  const addresses = checkedAddresses(env["AETHER_JOIN"] ?? "");
+  const agent = new AgentProcess({ version, log, readLog: (from, limit) => tail.read(from, limit) }, folder, addresses);
+  for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => agent.stop());
+  const outcome = await agent.run(() => joinSettings(folder, addresses, env));
+  if (typeof outcome !== "string") return refuse(outcome, exitCodes.notEnrolled);
+  log.info("ended", { why: outcome });
+  if (outcome !== "revoked") return exitCodes.done;
+  return refuse({ message: "this node was revoked", hint: "to use this box again, join it with a new token" }, exitCodes.removed);
+}
+
+function folderOf(args: readonly string[], env: NodeJS.ProcessEnv): string {
+  try {
+    const { values } = parseArgs({ args: [...args], options: { "data-dir": { type: "string" } } });
+    if (values["data-dir"] !== "") return values["data-dir"] ?? given(env["STATE_DIRECTORY"]?.split(":")[0]) ?? systemFolder;
+  } catch {
+    // The parser's message would repeat the argument, which may be a token.
+  }
+  throw new AgentFault("configuration", "the only option is --data-dir DIR", "see aetherd agent --help");
+}
+
+function joinSettings(folder: AgentFolder, addresses: readonly string[], env: NodeJS.ProcessEnv): JoinSettings {
+  const token = given(env["AETHER_TOKEN"]) ?? tokenIn(given(env["AETHER_TOKEN_FILE"]));
+  if (token !== undefined && addresses.length > 0)
+    return { addresses, token: checkedToken(token), name: checkedName(given(env["AETHER_NODE_NAME"])) };
+  const hint = "set AETHER_JOIN, and AETHER_TOKEN or AETHER_TOKEN_FILE";
+  throw new AgentFault("configuration", `the agent in ${folder.path} has not joined a cluster`, hint);
+}
+
+function tokenIn(file: string | undefined): string | undefined {
+  try {
+    return file === undefined ? undefined : readFileSync(file, "utf8");
+  } catch (error) {
+    const message = `cannot read the file that AETHER_TOKEN_FILE names: ${(error as NodeJS.ErrnoException).code}`;
+    throw new AgentFault("configuration", message, "check its path and its owner");
+  }
+}
+
+const given = (value: string | undefined): string | undefined => (value === "" ? undefined : value);
+
+function refuse({ message, hint }: { readonly message: string; readonly hint: string }, code: ExitCode): ExitCode {
+  process.stderr.write(`error: ${message}\n${hint === "" ? "" : `hint: ${hint}\n`}`);
+  return code;
+}
