@@ -1,5 +1,6 @@
 /** Every command of `aether`, as data: a table for each group. What a command does is loaded only when it runs. */
 import { agentCommands } from "./agent/commands.ts";
+import { tokenCommands } from "./agent-token/commands.ts";
 import { backupCommands } from "./backup/commands.ts";
 import { cloudCommands } from "./cloud/commands.ts";
 import { clusterCommands } from "./cluster/commands.ts";
@@ -17,8 +18,9 @@ export const groups: readonly Group[] = [
   { path: ["cluster"], summary: "Create, inspect, change and destroy clusters" },
   { path: ["context"], summary: "Which cluster the commands talk to" },
   { path: ["operator"], summary: "The people who may use a cluster" },
-  { path: ["node"], summary: "The members of a cluster and their duty" },
+  { path: ["node"], summary: "Members and agents, and their duty" },
   { path: ["agent"], summary: "Make more boxes nodes of a cluster" },
+  { path: ["agent", "token"], summary: "Tokens that let boxes join" },
   { path: ["settings"], summary: "Versioned values, replicated to every member" },
   { path: ["thresholds"], summary: "Warning and critical levels for alerts" },
   { path: ["backup"], summary: "Back up the cluster's state to git, and restore it" },
@@ -83,6 +85,7 @@ export const commands: readonly CommandSpec[] = [
   ...contextCommands,
   ...operatorCommands,
   ...nodeCommands,
+  ...tokenCommands,
   ...agentCommands,
   ...hostCommands,
   ...settingCommands,

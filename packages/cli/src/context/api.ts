@@ -42,7 +42,7 @@ export interface Api {
 
 export type MemberAnswer = (typeof member.MemberAnswer)["Type"];
 export type ClusterAnswer = (typeof cluster.ClusterAnswer)["Type"];
-export type NodeAnswer = (typeof roster.NodeAnswer)["Type"];
+export type NodeAnswer = NodesAnswer["nodes"][number];
 export type NodesAnswer = (typeof roster.NodesAnswer)["Type"];
 export type SettingAnswer = (typeof settings.SettingAnswer)["Type"];
 export type SettingsAnswer = (typeof settings.SettingsAnswer)["Type"];

@@ -9,6 +9,8 @@ export interface ListQuery extends Pick<CallOptions, "timeoutMs"> {
   readonly after?: string | undefined;
   readonly limit?: number | undefined;
   readonly stale?: boolean;
+  /** Further parameters of the route. */
+  readonly where?: Readonly<Record<string, string | undefined>>;
 }
 
 export interface ListRoute<T> {
@@ -38,6 +40,7 @@ export async function* listItems<T>(
       limit: String(left),
       ...(query.stale === true && { consistency: "stale" }),
     });
+    for (const [key, value] of Object.entries(query.where ?? {})) if (value !== undefined) parameters.set(key, value);
     try {
       for await (const batch of readList<T>(await api.bytes(`${path}?${parameters.toString()}`, query), name)) {
         const items = batch.items.filter(isWanted).slice(0, left);
@@ -53,4 +56,11 @@ export async function* listItems<T>(
         throw new Failure(exit.notReady, `GET ${path}: ${error.message}`, "aether cluster status shows who is there");
     }
   }
+}
+
+/** The whole list, with the index of its oldest part. */
+export async function allItems<T>(api: Api, route: ListRoute<T>, query: ListQuery = {}): Promise<ListBatch<T>> {
+  const batches: ListBatch<T>[] = [];
+  for await (const batch of listItems(api, route, query)) batches.push(batch);
+  return { index: batches.reduce((low, { index }) => Math.min(low, index), Infinity), items: batches.flatMap(({ items }) => items) };
 }

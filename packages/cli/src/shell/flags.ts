@@ -22,3 +22,10 @@ export const ignoreCheck: Flag = {
   many: true,
   about: "continue although this check of `aether cloud check` fails; all: ignore every check",
 };
+export const profileFlags: readonly Flag[] = [
+  { name: "class", kind: "text", placeholder: "CLASS", about: "the kind of machine, such as gpu" },
+  { name: "pool", kind: "text", placeholder: "POOL", about: "the group of nodes, such as batch" },
+  { name: "max-cpu", kind: "text", placeholder: "CORES", about: "the most that the node may offer: 4, 0.5 or 500m" },
+  { name: "max-memory", kind: "text", placeholder: "SIZE", about: "the same for memory: 16GiB" },
+  { name: "max-disk", kind: "text", placeholder: "SIZE", about: "the same for disk space: 500GB" },
+];

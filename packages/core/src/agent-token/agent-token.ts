@@ -3,6 +3,7 @@ import { defineNoun } from "../kernel/noun.ts";
 import { ForgetAgentToken } from "./commands.ts";
 import { tokenRules } from "./decide.ts";
 import { tokenEvents } from "./events.ts";
+import { tokenRoutes } from "./routes.ts";
 import { evolveToken, tokens } from "./state.ts";
 
 export const agentToken = defineNoun({
@@ -10,6 +11,7 @@ export const agentToken = defineNoun({
   events: tokenEvents,
   commands: tokenRules,
   evolve: evolveToken,
+  routes: [tokenRoutes],
   controller: {
     name: "agent-tokens",
     watches: [tokens.name],

@@ -5,7 +5,7 @@ import { agentRules } from "./decide.ts";
 import { agentEvents } from "./events.ts";
 import { joinRules } from "./join.ts";
 import { agentBackup } from "./restore.ts";
-import { agentRoutes } from "./routes.ts";
+import { agentNodeRoutes, agentRoutes } from "./routes.ts";
 import { agents, evolveAgent } from "./state.ts";
 import { agentView } from "./view.ts";
 
@@ -15,7 +15,7 @@ export const agent = defineNoun({
   commands: [...joinRules, ...agentRules],
   evolve: evolveAgent,
   controller: agentController,
-  routes: [agentRoutes],
+  routes: [agentNodeRoutes, agentRoutes],
   view: agentView,
   backup: agentBackup,
 });

@@ -65,9 +65,22 @@ export const apiPaths = {
     upload: "/v1/member/bundle",
     download: (id: string) => `/v1/member/releases/${encode(id)}`,
   },
+  agentTokens: {
+    list: "/v1/agent-tokens",
+    create: "/v1/agent-tokens",
+    revoke: (id: string) => `/v1/agent-tokens/${encode(id)}/revoke`,
+  },
+  agents: {
+    label: (name: string) => `/v1/nodes/${encode(name)}/label`,
+    revoke: (name: string) => `/v1/nodes/${encode(name)}/revoke`,
+  },
   agentPeers: {
     heard: "/v1/peer/agents/heard",
     ask: "/v1/peer/agents/ask",
+  },
+  generation: {
+    get: "/v1/generation",
+    settle: "/v1/generation/settle",
   },
   log: {
     history: (noun: string, id: string) => `/v1/history/${encode(noun)}/${encode(id)}`,

@@ -4,6 +4,7 @@ import { generationController } from "./controller.ts";
 import { generationRules } from "./decide.ts";
 import { generationEvents } from "./events.ts";
 import { generationBackup } from "./restore.ts";
+import { generationRoutes } from "./routes.ts";
 import { evolveGeneration, generations } from "./state.ts";
 
 export const generation = defineNoun({
@@ -12,6 +13,7 @@ export const generation = defineNoun({
   commands: generationRules,
   evolve: evolveGeneration,
   controller: generationController,
+  routes: [generationRoutes],
   view: { to: "all", render: ({ settled }) => ({ settled }) },
   backup: generationBackup,
 });

@@ -46,6 +46,8 @@ export interface RouteList<R> {
   readonly name: string;
   /** The list has one item for each id that any of these holds. */
   readonly tables: readonly (Table<never> | string)[];
+  /** True when this request wants only the ids of the first table, which must be small. The other tables are then not walked. */
+  idsOfFirst?(this: void, request: R): boolean;
   /** `rows` holds the rows of this id only. Undefined leaves the item out. */
   show(this: void, rows: Pick<World, "get">, id: string, request: R): unknown;
 }

@@ -1,30 +1,17 @@
 /** The routes of all nodes of the cluster. They stand above the nouns that store nodes. */
 import * as Schema from "effect/Schema";
-import { reject } from "../kernel/command.ts";
+import { DrainAgent, ShutDownAgent, UndrainAgent } from "../agent/commands.ts";
+import { agents } from "../agent/state.ts";
+import { reject, type Rejection } from "../kernel/command.ts";
 import { text } from "../kernel/fields.ts";
 import { consistency, Count, listQuery, named, nextPage, paging, Written } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
 import { DrainNode, ShutDownNode, UndrainNode } from "../node/commands.ts";
 import type { World } from "../kernel/world.ts";
 import { members } from "../node/state.ts";
-import { contacts, duties } from "../node/transitions.ts";
-
-export const NodeAnswer = named(
-  "Node",
-  Schema.Struct({
-    name: Schema.String,
-    member: Count,
-    address: Schema.NullOr(Schema.String),
-    duty: Schema.Literals(duties),
-    contact: Schema.Literals(contacts),
-    left: Schema.Boolean,
-    retired: Schema.Array(Schema.Struct({ member: Count, why: Schema.String })),
-    reason: Schema.String,
-    version: Count,
-    index: Count,
-    at: Count,
-  }),
-);
+import { contacts } from "../node/transitions.ts";
+import { isListed, roleChoices } from "./filter.ts";
+import { NodeAnswer, showNode } from "./node.ts";
 
 export const NodesAnswer = named("Nodes", Schema.Struct({ index: Count, nodes: Schema.Array(NodeAnswer), ...nextPage }));
 export const DrainRequest = named("DrainRequest", Schema.Struct({ reason: Schema.optionalKey(text(512)) }));
@@ -34,17 +21,34 @@ export const ShutdownRequest = named(
 );
 
 const params = { name: Schema.String };
+const filters = {
+  role: Schema.optionalKey(Schema.Literals(roleChoices)),
+  class: Schema.optionalKey(Schema.String),
+  pool: Schema.optionalKey(Schema.String),
+  contact: Schema.optionalKey(Schema.Literals(contacts)),
+  label: Schema.optionalKey(Schema.String),
+};
+const roleOf = (query: { readonly role?: string }): string => query.role ?? "member";
 
-export const rosterRoutes = routeGroup("nodes", "Running daemons, by name.", {
+export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", {
   list: route({
     method: "GET",
     path: "/v1/nodes",
     roles: readers,
-    summary: "All nodes",
-    description: paging,
-    query: listQuery,
+    summary: "The members, or the nodes of `role`",
+    description: `Agents that have left are not listed. \`label\` is KEY=VALUE or KEY. ${paging}`,
+    query: { ...listQuery, ...filters },
     success: NodesAnswer,
-    list: { name: "nodes", tables: [members], show: showNode },
+    list: {
+      name: "nodes",
+      tables: [members, agents],
+      idsOfFirst: ({ query }) => roleOf(query) === "member",
+      show: (rows, name, { query }) => {
+        const node = showNode(rows, name);
+        const filter = { ...query, role: roleOf(query), labels: query.label === undefined ? [] : [query.label] };
+        return node !== undefined && isListed(node, filter) ? node : undefined;
+      },
+    },
   }),
   get: route({
     method: "GET",
@@ -67,7 +71,9 @@ export const rosterRoutes = routeGroup("nodes", "Running daemons, by name.", {
     params,
     payload: DrainRequest,
     success: Written,
-    command: (_world, { params: { name }, payload }) => DrainNode.unparsed(name, payload),
+    readFirst: true,
+    command: (world, { params: { name }, payload }) =>
+      (isOnlyAgent(world, name) ? DrainAgent : DrainNode).unparsed(name, payload),
   }),
   undrain: route({
     method: "POST",
@@ -76,7 +82,8 @@ export const rosterRoutes = routeGroup("nodes", "Running daemons, by name.", {
     summary: "Put a drained node back on duty",
     params,
     success: Written,
-    command: (_world, { params: { name } }) => UndrainNode.unparsed(name, {}),
+    readFirst: true,
+    command: (world, { params: { name } }) => (isOnlyAgent(world, name) ? UndrainAgent : UndrainNode).unparsed(name, {}),
   }),
   shutdown: route({
     method: "POST",
@@ -87,11 +94,22 @@ export const rosterRoutes = routeGroup("nodes", "Running daemons, by name.", {
     params,
     payload: ShutdownRequest,
     success: Written,
-    command: (_world, { params: { name }, payload }) => ShutDownNode.unparsed(name, payload),
+    readFirst: true,
+    command: (world, { params: { name }, payload }) =>
+      (payload.force === true ? null : agentStillDrains(world, name)) ??
+      (isOnlyAgent(world, name) ? ShutDownAgent : ShutDownNode).unparsed(name, payload),
   }),
 });
 
-function showNode(world: Pick<World, "get">, name: string): typeof NodeAnswer.Type | undefined {
-  const stored = world.get(members, name);
-  return stored && { ...stored.row, version: stored.version, index: stored.index, at: stored.at };
+/** The agent of a member follows that member's duty (agent/controller.ts). */
+const isOnlyAgent = (world: World, name: string): boolean => showNode(world, name)?.member === 0;
+
+/** The member's own rule sees only that the member is drained. */
+function agentStillDrains(world: World, name: string): Rejection | null {
+  if (world.get(members, name)?.row.duty !== "decommissioned" || showNode(world, name)?.duty !== "draining") return null;
+  return reject(
+    "illegal_transition",
+    `the agent of node ${name} is draining`,
+    `wait for it: aether node drain ${name}; or use force and a reason`,
+  );
 }

@@ -32,14 +32,14 @@ const openAttemptsMax = 5;
 /** One item for each id of the list's tables, by id, all of one index. */
 export async function listTables<R extends { readonly query: Page & IdRange }>(
   d: OperationDeps,
-  { name, tables, show }: RouteList<R>,
+  { name, tables, show, idsOfFirst }: RouteList<R>,
   request: R,
 ): Promise<LongAnswer | Rejection> {
   const { query } = request;
   const at = await readPoint(d, query.consistency ?? "linearizable");
   if (typeof at !== "number") return at;
   const nouns = tables.map(tableName);
-  const listings = await openAtOneIndex(d.store, nouns, query);
+  const listings = idsOfFirst?.(request) === true ? lookUp(d.store, nouns, query) : await openAtOneIndex(d.store, nouns, query);
   if ("rejected" in listings) return listings;
   let next: string | undefined;
   function* page(all: readonly Listing[]): Generator {
@@ -59,6 +59,14 @@ export async function listTables<R extends { readonly query: Page & IdRange }>(
   }
   const close = (): void => listings.forEach((listing) => listing.close());
   return { head: { index: listings[0]?.index }, name, batches: [page(listings)], next: () => next, close };
+}
+
+/** The rows of each noun under the ids of the first, read in one turn. */
+function lookUp({ world, applied }: EventStore, nouns: readonly string[], { prefix = "", after = "" }: IdRange): Listing[] {
+  const ids = Array.from(world.all(nouns[0] ?? ""), ({ id }) => id)
+    .filter((id) => id > after && id.startsWith(prefix))
+    .toSorted();
+  return nouns.map((noun) => ({ index: applied, rows: ids.flatMap((id) => world.get(noun, id) ?? []), close: () => undefined }));
 }
 
 /** A listing begins when its table is sorted. The store keeps the order, so at the next attempt all begin in the same turn. */

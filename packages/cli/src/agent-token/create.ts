@@ -1,0 +1,60 @@
+/** `aether agent token create`. The secret is drawn here, and only its hash goes to the cluster. */
+import { randomUUID } from "node:crypto";
+import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
+import { apiPaths } from "@aether/core/api/client-paths";
+import { isLoopback, parseAddress } from "@aether/core/kernel/address";
+import { makeToken } from "@aether/node/agent/keys";
+import type { NodeAnswer, NodesAnswer } from "../context/api.ts";
+import { readCredentials } from "../context/credentials.ts";
+import { profileOf } from "../node/profile.ts";
+import { withAgents } from "../node/with-agents.ts";
+import type { Run } from "../shell/command.ts";
+import { counted } from "../shell/counted.ts";
+import { exit, usage } from "../shell/failure.ts";
+import { momentText } from "../shell/moment.ts";
+import { printResult } from "../shell/result.ts";
+
+interface Created {
+  readonly answer: { readonly id: string; readonly expires: number };
+}
+
+export const run: Run = (call, shell) => {
+  const uses = call.integer("uses") ?? 1;
+  const wanted = {
+    ...profileOf(call, call.texts("label")),
+    name: call.text("name"),
+    ttlMs: ttlOf(call.text("ttl") ?? "1h"),
+    uses,
+  };
+  return withAgents(call, shell, async ({ api, context }) => {
+    const addresses = joinAddresses((await api.call<NodesAnswer>("GET", apiPaths.nodes.list)).nodes);
+    const { text: token, hash } = makeToken(context.cluster.id, (await readCredentials(context)).ca);
+    const options = { body: { ...wanted, hash }, idempotencyKey: randomUUID() };
+    const { id, expires } = (await api.call<Created>("POST", apiPaths.agentTokens.create, options)).answer;
+    const [first = "HOST:PORT"] = addresses;
+    const command = `aether agent join ${first.startsWith("[") ? `'${first}'` : first} --token ${token}`;
+    const words = `token ${id} allows ${counted(uses, "join")} until ${momentText(expires)} UTC. On the box:\n\n  ${command}\n`;
+    const quiet = call.switched("quiet");
+    printResult(call, shell, { id, token, expires, uses, addresses, command }, quiet ? token : words);
+    if (!quiet && call.output !== "json" && addresses.every((address) => isLoopback(parseAddress(address)?.host ?? "")))
+      shell.err("note: the members listen on loopback only, so only this computer can join\n");
+    return exit.done;
+  });
+};
+
+const isWell = ({ contact, duty }: NodeAnswer): boolean => contact === "reachable" && duty === "on-duty";
+
+const joinAddresses = (members: readonly NodeAnswer[]): readonly string[] =>
+  members
+    .toSorted((a, b) => Number(isWell(b)) - Number(isWell(a)))
+    .flatMap(({ address, left }) => (address === null || left ? [] : [agentAddressOf(address)]));
+
+const unitsMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+
+/** Flags of the kind "duration" end at a day. */
+function ttlOf(text: string): number {
+  const [, number, unit = "s"] = /^(\d+(?:\.\d+)?)([smhd])?$/.exec(text) ?? [];
+  const ms = Math.round(Number(number) * unitsMs[unit as keyof typeof unitsMs]);
+  if (ms >= unitsMs.s && ms <= 366 * unitsMs.d) return ms;
+  throw usage(`--ttl ${JSON.stringify(text)}: a duration from 1s to 366d is expected`, "for example --ttl 30m, or --ttl 7d");
+}

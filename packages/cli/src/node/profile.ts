@@ -1,0 +1,61 @@
+/** An agent's class, pool, labels and limits, as people type and read them. */
+import type { Profile } from "@aether/core/agent-token/profile";
+import type { Invocation } from "../shell/command.ts";
+import { usage } from "../shell/failure.ts";
+import { printable } from "../shell/printable.ts";
+
+/** What `profileFlags` and these `KEY=VALUE` words ask for. The cluster checks the names. */
+export function profileOf(call: Pick<Invocation, "text">, labels: readonly string[]) {
+  const limit = (flag: string, parse: (text: string) => number, example: string): number | undefined => {
+    const text = call.text(flag);
+    if (text === undefined) return undefined;
+    const value = Math.round(parse(text.trim()));
+    if (Number.isSafeInteger(value)) return value;
+    throw usage(`--${flag} ${JSON.stringify(text)} is not an amount`, `for example --${flag} ${example}`);
+  };
+  const limits = {
+    cpuMillis: limit("max-cpu", parseCpuMillis, "4"),
+    memoryBytes: limit("max-memory", parseBytes, "16GiB"),
+    diskBytes: limit("max-disk", parseBytes, "500GB"),
+  };
+  return { class: call.text("class"), pool: call.text("pool"), labels: Object.fromEntries(labels.map(parseLabel)), limits };
+}
+
+function parseLabel(word: string): readonly [string, string] {
+  const at = word.indexOf("=");
+  if (at < 1) throw usage(`${JSON.stringify(word)} is not a label`, "write KEY=VALUE, for example rack=r7");
+  return [word.slice(0, at), word.slice(at + 1)];
+}
+
+function parseCpuMillis(text: string): number {
+  const [, number, milli] = /^(\d+(?:\.\d+)?)(m?)$/.exec(text) ?? [];
+  return Number(number) * (milli === "m" ? 1 : 1_000);
+}
+
+/** G and GB are powers of 1000, Gi and GiB of 1024. A bare number is NaN: nobody means 16 bytes by "16". */
+function parseBytes(text: string): number {
+  const [, number, prefix = "b", binary] = /^(\d+(?:\.\d+)?) ?(?:([kmgtp])(i)?b?|b)$/.exec(text.toLowerCase()) ?? [];
+  return Number(number) * (binary === undefined ? 1_000 : 1_024) ** "bkmgtp".indexOf(prefix);
+}
+
+export function bytesText(bytes: number): string {
+  const power = Math.min(5, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${Number((bytes / 1_024 ** power).toFixed(1))} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][power]}`;
+}
+
+export const labelsText = (labels: Profile["labels"]): string =>
+  printable(
+    Object.entries(labels)
+      .map(([key, value]) => `${key}=${value}`)
+      .toSorted()
+      .join(", "),
+  ) || "-";
+
+export const limitsText = ({ cpuMillis, memoryBytes, diskBytes }: Profile["limits"]): string =>
+  [
+    cpuMillis === undefined ? [] : `cpu ${cpuMillis / 1_000}`,
+    memoryBytes === undefined ? [] : `memory ${bytesText(memoryBytes)}`,
+    diskBytes === undefined ? [] : `disk ${bytesText(diskBytes)}`,
+  ]
+    .flat()
+    .join(", ") || "-";

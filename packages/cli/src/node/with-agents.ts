@@ -1,0 +1,25 @@
+/** A connection for a command about agents, which explains the refusals of a cluster that is too old for them. */
+import { agentLevelFirst } from "@aether/core/agent-protocol/endpoint";
+import { connect, type Connection } from "../context/connection.ts";
+import type { Invocation } from "../shell/command.ts";
+import { exit, Failure } from "../shell/failure.ts";
+import type { Shell } from "../shell/shell.ts";
+
+export async function withAgents<A>(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<A>): Promise<A> {
+  const connection = await connect(call, shell);
+  try {
+    return await use(connection);
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    if (error.reason === "feature_level")
+      throw new Failure(error.code, `agents need feature level ${agentLevelFirst}, and this cluster is below it`, error.hint);
+    if (error.reason !== "not_found" || !error.message.startsWith("there is nothing at ")) throw error;
+    throw new Failure(
+      exit.rejected,
+      "agents need release 0.3.0, and the member that answered is older",
+      "see: aether cluster upgrade --help",
+    );
+  } finally {
+    connection.close();
+  }
+}
