@@ -1,5 +1,7 @@
 /** Makes nodes on hosts, with the files and the enrolment that a cloud's machine gets. */
 import { make as redact, type Redacted } from "effect/Redacted";
+import { bookKeys, specDigest } from "@aether/cloud/derivation";
+import type { Installation } from "@aether/cloud/hosts/installations";
 import type { HostInstances } from "@aether/cloud/hosts/instances";
 import { plainLines, quoted } from "@aether/cloud/hosts/program";
 import { writeFile } from "@aether/cloud/hosts/scripts";
@@ -8,8 +10,8 @@ import type { InstanceSpec } from "@aether/cloud/provider";
 import type { Host } from "@aether/core/config/hosts-settings";
 import { makeJoins, type Joins } from "@aether/node/enrolment/joins";
 import { enrol, EnrolmentFailed } from "@aether/node/enrolment/provisioner";
-import { parseBundleUrl } from "@aether/node/enrolment/start-script";
-import { readUserData, userDataFor } from "@aether/node/enrolment/user-data";
+import { aetherdLine, parseBundleUrl } from "@aether/node/enrolment/start-script";
+import { cloudConfigFor, type CloudConfig } from "@aether/node/enrolment/user-data";
 import type { Journal, JournalNode } from "../home/journal.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";
@@ -19,10 +21,13 @@ import { hostOfNode } from "./placement.ts";
 export class Installer {
   readonly #hosts: HostInstances;
   readonly #joins: Joins;
+  /** As they were before this command. */
+  readonly #records: readonly Installation[];
 
-  private constructor(hosts: HostInstances, joins: Joins) {
+  private constructor(hosts: HostInstances, joins: Joins, records: readonly Installation[]) {
     this.#hosts = hosts;
     this.#joins = joins;
+    this.#records = records;
   }
 
   static async open(hosts: HostInstances, journal: Journal, folder: ClusterFolder, secret: Redacted): Promise<Installer> {
@@ -36,22 +41,21 @@ export class Installer {
       daemon: { raft, history, ...(backup === undefined ? {} : { backup: { ...backup, remoteToken: null } }) },
       files: { backupToken: token === null ? null : redact(token.trim()), providerEnv: null },
     });
-    return new Installer(hosts, joins);
+    return new Installer(hosts, joins, await onHosts(() => hosts.records()));
   }
 
   /** Its user data is a script that does what cloud-init would. Only a host without a login fetches from `bundle_url`. */
   specOf(node: JournalNode): InstanceSpec {
     const { settings } = this.#hosts.options;
     const bundle = hostOfNode(settings, node).login === null ? parseBundleUrl(settings.bundleUrl ?? "") : null;
-    const { write_files: files, runcmd } = readUserData(userDataFor(this.#joins.joinFileOf(attemptOf(node)), bundle));
-    const script = [
-      ...files.map(({ path, permissions, content }) => `if [ ! -e ${path} ]; then ${writeFile(path, permissions, content)}fi`),
-      ...runcmd.map((words) => words.map(quoted).join(" ")),
-      // After a power cut the node must start again, also where /etc is on another disk than its data.
-      "sync /etc /etc/aether /etc/systemd/system /etc/systemd/system/multi-user.target.wants",
-    ];
-    const spec = this.#joins.specOf({ ...attemptOf(node), zone: "", size: "" });
-    return { ...spec, address: node.address, userData: redact(script.join("\n")) };
+    const joinFile = this.#joins.joinFileOf(attemptOf(node));
+    const spec = { ...this.#joins.specOf({ ...attemptOf(node), zone: "", size: "" }), address: node.address };
+    const olderScript = scriptOf(cloudConfigFor(joinFile, bundle, 1));
+    const older = { ...spec, userData: redact(olderScript) };
+    // What is yet to be fetched may be of any release, and an installation that an older command began must keep its digest.
+    if (bundle !== null || this.#records.some(({ labels }) => labels[bookKeys.spec] === specDigest(older))) return older;
+    const script = scriptOf(cloudConfigFor(joinFile, bundle, 2));
+    return { ...spec, userData: redact(`if ${knowsJoin}; then\n${script}\nelse\n${olderScript}\nfi`) };
   }
 
   /** Says whether it was begun now. */
@@ -84,6 +88,16 @@ export class Installer {
     ].join("\n      ");
   }
 }
+
+const knowsJoin = `${aetherdLine([])} --help </dev/null | grep -q -e --join`;
+
+const scriptOf = ({ write_files: files, runcmd }: CloudConfig): string =>
+  [
+    ...files.map(({ path, permissions, content }) => `if [ ! -e ${path} ]; then ${writeFile(path, permissions, content)}fi`),
+    ...runcmd.map((words) => words.map(quoted).join(" ")),
+    // After a power cut the node must start again, also where /etc is on another disk than its data.
+    "sync /etc /etc/aether /etc/systemd/system /etc/systemd/system/multi-user.target.wants",
+  ].join("\n");
 
 const attemptOf = ({ name, host }: JournalNode) => ({ node: name, attempt: host?.attempt ?? 1 });
 

@@ -28,10 +28,15 @@ it.skipIf(obstacle !== null)(
     const scaling = operator.begin(["cluster", "scale", "--nodes", "2", "--timeout", "10m"]);
     onTestFinished(() => void scaling.process.kill());
     await expect.poll(members, slowly).toContain("0.1.0 joining");
+    expect(await lab.on("alpha", "systemctl cat aetherd")).toContain("--join /etc/aether/join.json");
+    expect(await lab.on("beta", "systemctl cat aetherd")).toContain("--birth /etc/aether/birth.json");
 
     const ended = await operator.run("cluster", "upgrade", "--to", next.file, "--login", "admin");
     expect(ended.code, ended.stderr).toBe(exit.done);
     for (const name of ["alpha", "beta"]) await lab.on(name, "systemctl restart aetherd");
     await expect.poll(members, slowly).toEqual(["91.0.0 on-duty", "91.0.0 on-duty"]);
+    // The selected release could be one that does not know --join.
+    const started = await lab.on("alpha", "xargs -0 </proc/$(systemctl show -P MainPID aetherd)/cmdline");
+    expect(started).toContain("--config /var/lib/aether/node.json");
   },
 );

@@ -56,7 +56,7 @@ export async function findText(args: readonly string[], env: NodeJS.ProcessEnv):
     return { errors: [`no configuration: give --config FILE, or the JSON in ${variable}`] };
   }
   if (option !== "--config" || path === undefined || rest.length > 0) {
-    return { errors: [`unknown arguments: ${args.join(" ")}; expected --config FILE or --birth FILE (see --help)`] };
+    return { errors: [`unknown arguments: ${args.join(" ")}; expected --config FILE or --join FILE (see --help)`] };
   }
   const text = await readText(path).catch((error: Error) => error);
   return text instanceof Error ? { errors: [`--config ${path} cannot be read: ${text.message}`] } : { text, from: path };

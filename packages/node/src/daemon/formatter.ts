@@ -13,7 +13,7 @@ import type { Aetherd } from "./aetherd-process.ts";
 import { judgeBootstrap, judgeWitnesses, type BootstrapRequest } from "./bootstrap.ts";
 import { reportFatal } from "./fatal-report.ts";
 import { formatAsFirst, formatAsJoiner, retiredFolders } from "./folder.ts";
-import { askToJoin } from "./join.ts";
+import { askToJoin } from "../member/join.ts";
 import type { Lifecycle } from "./phase.ts";
 
 type Parts = Pick<Aetherd, "configuration" | "tls" | "log" | "http" | "book" | "releases" | "dialAt" | "end">;

@@ -4,7 +4,7 @@ import { configurationOf, findText } from "./configuration.ts";
 import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
 import { readFailpoints } from "./failpoints.ts";
 import { launch } from "./launch.ts";
-import { explainMissingModule } from "./missing-module.ts";
+import { explainMissingModule } from "../process/missing-module.ts";
 import { version } from "../process/version.ts";
 
 const usage = `aetherd: the daemon of an Aether node
@@ -12,12 +12,13 @@ const usage = `aetherd: the daemon of an Aether node
 Examples:
   aetherd --config /var/lib/aether/node.json
   AETHER_NODE_CONFIG="$(cat node.json)" aetherd
-  aetherd --birth /etc/aether/birth.json
+  aetherd --join /etc/aether/join.json
   aetherd agent --help
 
 Options:
   --config FILE   the node's configuration (JSON); without it, AETHER_NODE_CONFIG holds the JSON itself
-  --birth FILE    of a machine in a cloud: waits for its provisioner once, then runs with the configuration that it was given
+  --join FILE     of a new machine: waits for its provisioner once, then runs with the configuration that it was given
+  --birth FILE    the older name of --join
   --help          this text
   --version       the version
   --release       load the compiled modules, then print version, build and feature levels as JSON
@@ -45,8 +46,10 @@ export async function main(args: readonly string[], env: NodeJS.ProcessEnv): Pro
     const tested = await loadProgram();
     return "errors" in tested ? refuse(tested.errors) : void process.stdout.write(`${JSON.stringify(ownProgram().release)}\n`);
   }
-  const joined = await joinFile(args, env);
+  const joined = await afterJoin(args, env);
   if ("errors" in joined) return refuse(joined.errors, joined.code);
+  // Other releases are started with the arguments of this process, and those up to 0.2.0 do not know --join.
+  if (args[0] === "--join") process.argv.splice(2, Infinity, ...joined.args);
   const text = await findText(joined.args, env);
   const notLaunched = await launch(text, env);
   if (notLaunched !== null) return refuse(notLaunched.errors, notLaunched.code);
@@ -67,13 +70,13 @@ const loadProgram = () =>
     return { errors: [`${missing.message}; ${missing.hint}`] };
   });
 
-/** What to run with: the arguments as they stand or, after `--birth FILE`, the configuration that a provisioner has given. */
-async function joinFile(
+/** What to run with: the arguments as they stand or, after `--join FILE`, the configuration that a provisioner has given. */
+async function afterJoin(
   args: readonly string[],
   env: NodeJS.ProcessEnv,
 ): Promise<{ readonly args: readonly string[] } | { readonly code: ExitCode; readonly errors: readonly string[] }> {
   const [option, file, ...rest] = args;
-  if (option !== "--birth" || file === undefined || rest.length > 0) return { args };
+  if ((option !== "--join" && option !== "--birth") || file === undefined || rest.length > 0) return { args };
   const { awaitJoin } = await import("../enrolment/await-join.ts");
   const joined = await awaitJoin(file, env);
   return "errors" in joined ? joined : { args: ["--config", joined.configuration] };

@@ -1,14 +1,10 @@
 /** What this node says of itself: to its peers in their rounds, and to anyone who asks for /v1/member. */
-import { featureLevel } from "@aether/core/cluster/feature-level";
 import { aheadLeastMs } from "@aether/core/cluster/times-ahead";
-import type { CoreStatus } from "@aether/raft/types";
 import type { EventStore } from "@aether/store/types";
-import type { Watermark, Watermarks } from "../member/watermarks.ts";
-import { watermarksOfLeader } from "../member/watermarks.ts";
+import { composeStatus, levelOf, watermarksNow } from "../member/compose-status.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import { processUsage, startedAt } from "../process/usage.ts";
-import { clusterRow, nodeRows } from "../member/rows.ts";
 import { version } from "../process/version.ts";
 
 export interface LeaderSeen {
@@ -45,46 +41,6 @@ export function ownStatus(d: Aetherd): PeerStatus {
   const watermarks = watermarksNow(d.watermarks, status);
   const self = { clusterId: cluster.id, node: node.name, build: version, member, address, clock: Date.now() };
   return composeStatus({ ...self, ...d.releases.notes(), store, term, last, leader, floors: watermarks });
-}
-
-type Fields = Pick<
-  PeerStatus,
-  | "clusterId"
-  | "node"
-  | "build"
-  | "member"
-  | "address"
-  | "clock"
-  | "term"
-  | "last"
-  | "leader"
-  | "floors"
-  | "uptimeMs"
-  | "upgrading"
-  | "selected"
->;
-
-/** Peer status from what a node knows; `store` is null while it has none open. */
-export function composeStatus({ store, ...fields }: Fields & { readonly store: EventStore | null }): PeerStatus {
-  return {
-    ...fields,
-    level: featureLevel,
-    clusterLevel: levelOf(store),
-    initialised: store !== null && clusterRow(store.world) !== undefined,
-    applied: store?.applied ?? 0,
-    voters: store?.membership.voters ?? [],
-    learners: store?.membership.learners ?? [],
-    checkpoints: store?.checkpoints ?? [],
-    nodes: store === null ? [] : nodeRows(store.world),
-  };
-}
-
-const levelOf = (store: EventStore | null): number => (store === null ? undefined : clusterRow(store.world)?.featureLevel) ?? 1;
-
-/** What is on file, raised by what a leader knows at this very moment. `status` is null while the member takes no part. */
-export function watermarksNow(watermarks: Watermarks, status: CoreStatus | null): Record<string, Watermark> {
-  if (status !== null) for (const [member, watermark] of watermarksOfLeader(status)) watermarks.raise(member, watermark);
-  return watermarks.all();
 }
 
 const aheadOf = (ms: number): number => (ms > aheadLeastMs ? ms : 0);

@@ -10,11 +10,11 @@ import { randomLoopback } from "../testing/loopback.ts";
 import { awaitJoin } from "./await-join.ts";
 import { joinFileText } from "./join-file.ts";
 
-describe("aetherd --birth", () => {
+describe("aetherd --join", () => {
   let [folder, file, state] = ["", "", ""];
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), "aether-join-"));
-    [file, state] = [join(folder, "birth.json"), join(folder, "state")];
+    [file, state] = [join(folder, "join.json"), join(folder, "state")];
   });
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
   const write = (port: number, token = "t".repeat(43)): void =>
@@ -41,7 +41,7 @@ describe("aetherd --birth", () => {
     expect(missing).toEqual({ code: exitCodes.usage, errors: [expect.stringContaining("cannot be read")] });
     write(7400, "planted");
     const broken = await awaitJoin(file, { STATE_DIRECTORY: state });
-    expect(broken).toEqual({ code: exitCodes.usage, errors: [expect.stringMatching(/^(?!.*planted).*ticket/)] });
+    expect(broken).toEqual({ code: exitCodes.usage, errors: [expect.stringMatching(/^(?!.*planted).*token/)] });
   });
 
   it("ends when somebody else has its port, and says so", async () => {

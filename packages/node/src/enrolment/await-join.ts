@@ -1,4 +1,4 @@
-/** `aetherd --birth FILE`: a machine that is to become a node. Waits for its provisioner once; from then on it is the node's daemon. */
+/** `aetherd --join FILE`: a machine that is to become a node. Waits for its provisioner once; from then on it is the node's daemon. */
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
@@ -23,7 +23,7 @@ export async function awaitJoin(path: string, env: NodeJS.ProcessEnv): Promise<J
   const configuration = join(folder, fileNames.configuration);
   if ((await readIfThere(configuration)) !== null) return { configuration };
   const text = await readFile(path, "utf8").catch((error: Error) => error);
-  if (text instanceof Error) return refuse(`--birth ${path} cannot be read: ${text.message}`);
+  if (text instanceof Error) return refuse(`the join file ${path} cannot be read: ${text.message}`);
   const parsed = parseJoinFile(text);
   if ("errors" in parsed) return { code: exitCodes.usage, errors: parsed.errors.map((error) => `${path}: ${error}`) };
   const host = env["AETHER_BIND"] ?? "0.0.0.0";

@@ -108,6 +108,17 @@ describe("a machine and its provisioner", () => {
     for (const planted of [joinToken, secret, token, "planted"]) expect(said, planted).not.toContain(planted);
   });
 
+  it("agree when the provisioner is of 0.2.0 and posts to the older path", async () => {
+    const joinFile = joins.joinFileOf(n1);
+    const joined = room(joinFile);
+    const visitor = await visit();
+    const { encounter } = await visitor.hello();
+    const body = await joinBundleBody(identity(), visitor.publicKey);
+    const answered = await visitor.give(body, provisionerProof(joinFile, encounter, body), "/enrolment/gift");
+    visitor.leave();
+    expect([answered, await joined]).toEqual([{ status: 201, body: { born: true } }, "joined"]);
+  });
+
   it("find each other when the provisioner is first", async () => {
     const making = make();
     const joined = room(joins.joinFileOf(n1));
@@ -135,7 +146,7 @@ describe("a machine and its provisioner", () => {
 interface Visitor {
   /** `nonce`: one that was heard before. */
   readonly hello: (nonce?: string) => Promise<{ readonly answered: Answered; readonly encounter: Encounter }>;
-  readonly give: (body: Uint8Array, proof: string) => Promise<Answered>;
+  readonly give: (body: Uint8Array, proof: string, path?: string) => Promise<Answered>;
   readonly publicKey: string;
   readonly leave: () => void;
   readonly socket: TLSSocket;
@@ -163,7 +174,7 @@ async function visit(): Promise<Visitor> {
           encounter: { provisionerNonce, nodeNonce: String(answered.body["nonce"]), tlsKey: keyFingerprint(key) },
         };
       },
-      give: (body, proof) => post(agent, enrolmentPaths.joinBundle, body, { [proofHeader]: proof }, signal),
+      give: (body, proof, path = enrolmentPaths.joinBundle) => post(agent, path, body, { [proofHeader]: proof }, signal),
       publicKey: key.export({ type: "spki", format: "pem" }).toString(),
       leave: () => socket.destroy(),
       socket,
@@ -383,19 +394,26 @@ describe("somebody between a machine and its provisioner", () => {
 });
 
 describe("a join file", () => {
-  it("comes back as it was written, and names its faults without its join token", () => {
-    const joinFile = joins.joinFileOf(n1);
-    const parsed = parseJoinFile(joinFileText(joinFile));
-    if ("errors" in parsed) throw new Error(parsed.errors.join());
-    expect({ ...parsed.ok, token: reveal(parsed.ok.token) }).toEqual({ ...joinFile, token: reveal(joinFile.token) });
-    expect(JSON.stringify(parsed.ok)).not.toContain(reveal(joinFile.token));
-    const broken = parseJoinFile(
-      joinFileText(joinFile).replace('"attempt":1', '"attempt":0').replace(reveal(joinFile.token), "planted-and-too-short"),
-    );
-    expect(broken).toEqual({ errors: [expect.stringContaining("attempt"), expect.stringContaining("ticket")] });
-    expect(JSON.stringify(broken)).not.toContain("planted");
-    expect(parseJoinFile("no json")).toEqual({ errors: ["the text is not JSON"] });
-  });
+  it.each([1, 2] as const)(
+    "of version %i comes back as it was written, and names its faults without its join token",
+    (version) => {
+      const joinFile = joins.joinFileOf(n1);
+      const parsed = parseJoinFile(joinFileText(joinFile, version));
+      if ("errors" in parsed) throw new Error(parsed.errors.join());
+      expect({ ...parsed.ok, token: reveal(parsed.ok.token) }).toEqual({ ...joinFile, token: reveal(joinFile.token) });
+      expect(JSON.stringify(parsed.ok)).not.toContain(reveal(joinFile.token));
+      const broken = parseJoinFile(
+        joinFileText(joinFile, version)
+          .replace('"attempt":1', '"attempt":0')
+          .replace(reveal(joinFile.token), "planted-and-too-short"),
+      );
+      expect(broken).toEqual({
+        errors: [expect.stringContaining("attempt"), expect.stringContaining(version === 1 ? "ticket" : "token")],
+      });
+      expect(JSON.stringify(broken)).not.toContain("planted");
+      expect(parseJoinFile("no json")).toEqual({ errors: ["the text is not JSON"] });
+    },
+  );
 });
 
 /** A server with the certificate that the node was given, as its daemon has. Returns what ends it. */

@@ -81,7 +81,7 @@ export interface NodeFileText {
  */
 export function filesOf(
   body: Uint8Array,
-  joinFile: JoinFile,
+  joinFile: Omit<JoinFile, "token">,
   key: string,
   folder: string,
 ): { readonly files: readonly NodeFileText[] } | { readonly fault: string } {
@@ -132,7 +132,7 @@ function parse(body: Uint8Array): typeof Given.Type | null {
   }
 }
 
-function certificateFault(joinFile: JoinFile, caPem: string, certificatePem: string, key: string): string | null {
+function certificateFault(joinFile: Omit<JoinFile, "token">, caPem: string, certificatePem: string, key: string): string | null {
   try {
     const [ca, certificate] = [new X509Certificate(caPem), new X509Certificate(certificatePem)];
     if (certificateFingerprint(caPem) !== joinFile.caFingerprint) return "the CA is not the one of this machine's join file";

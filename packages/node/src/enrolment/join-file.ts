@@ -17,27 +17,33 @@ export interface JoinFile {
   readonly token: Redacted;
 }
 
-const Stored = Schema.Struct({
-  version: Schema.Literals([1]),
+/** Version 1 is all that aetherd reads up to 0.2.0: docs/internals/enrolment.md, "Older names". */
+export type JoinFileVersion = 1 | 2;
+
+const fields = {
   cluster: Schema.Struct({ id: ClusterId, name: ClusterName }),
   node: NodeName,
   attempt: between(1, Number.MAX_SAFE_INTEGER),
   port: between(1, 65_535),
   caFingerprint: hex(64, 64),
-  ticket: Schema.String.check(Schema.isPattern(/^[A-Za-z0-9_-]{43}$/, { expected: "43 characters of base64url" })),
-});
+};
+const Token = Schema.String.check(Schema.isPattern(/^[A-Za-z0-9_-]{43}$/, { expected: "43 characters of base64url" }));
+const Stored = Schema.Union([
+  Schema.Struct({ version: Schema.Literal(1), ...fields, ticket: Token }),
+  Schema.Struct({ version: Schema.Literal(2), ...fields, token: Token }),
+]);
 const decode = Schema.decodeUnknownResult(Stored, { errors: "all", onExcessProperty: "error" });
 
-/** The text of `birth.json`, always the same for the same join file. It holds the join token: mode 0600. */
-export const joinFileText = (joinFile: JoinFile): string =>
+/** Always the same text for the same arguments. It holds the join token: mode 0600. */
+export const joinFileText = (joinFile: JoinFile, version: JoinFileVersion = 2): string =>
   `${JSON.stringify({
-    version: 1,
+    version,
     cluster: { id: joinFile.cluster.id, name: joinFile.cluster.name },
     node: joinFile.node,
     attempt: joinFile.attempt,
     port: joinFile.port,
     caFingerprint: joinFile.caFingerprint,
-    ticket: reveal(joinFile.token),
+    [version === 1 ? "ticket" : "token"]: reveal(joinFile.token),
   })}\n`;
 
 /** All faults at once; no value is repeated, since one of them is the join token. */
@@ -50,8 +56,10 @@ export function parseJoinFile(text: string): { readonly ok: JoinFile } | { reado
   }
   const result = decode(input);
   if (!isSuccess(result)) return { errors: faultsOf(result.failure.issue) };
-  const { version: _, ticket, ...rest } = result.success;
-  return { ok: { ...rest, token: redact(ticket) } };
+  const stored = result.success;
+  const { cluster, node, attempt, port, caFingerprint } = stored;
+  const token = redact(stored.version === 1 ? stored.ticket : stored.token);
+  return { ok: { cluster, node, attempt, port, caFingerprint, token } };
 }
 
 /** SHA-256 of a public key (its SPKI in DER), 64 hex digits. */

@@ -16,7 +16,12 @@ import { keyFingerprint, type JoinFile } from "./join-file.ts";
 import { filesOf, joinBundleBytesMax } from "./join-bundle.ts";
 import { freshNonce, isNonce, isSameProof, provisionerProof, nodeProof, type Encounter } from "./proof.ts";
 
-export const enrolmentPaths = { hello: "/enrolment/hello", joinBundle: "/enrolment/gift" } as const;
+export const enrolmentPaths = {
+  hello: "/enrolment/hello",
+  joinBundle: "/enrolment/join-bundle",
+  /** For a machine whose hello names no version, and from provisioners up to 0.2.0. */
+  joinBundleV1: "/enrolment/gift",
+} as const;
 /** The header with the provisioner's proof. */
 export const proofHeader = "aether-proof";
 
@@ -158,7 +163,7 @@ class EnrolmentListener {
   async #answer(req: IncomingMessage): Promise<Answer> {
     if (req.method !== "POST") return refusal(405, "only POST");
     if (req.url === enrolmentPaths.hello) return this.#hello(req);
-    if (req.url === enrolmentPaths.joinBundle) return this.#joinBundle(req);
+    if (req.url === enrolmentPaths.joinBundle || req.url === enrolmentPaths.joinBundleV1) return this.#joinBundle(req);
     return refusal(404, "a machine that waits for its provisioner");
   }
 
@@ -171,7 +176,7 @@ class EnrolmentListener {
     const encounter: Encounter = { provisionerNonce, nodeNonce: freshNonce(), tlsKey: this.#tlsKey };
     this.#met.set(req.socket, encounter);
     const proof = nodeProof(this.#o.joinFile, encounter);
-    return { status: 200, body: { nonce: encounter.nodeNonce, publicKey: this.#own.publicKey, proof } };
+    return { status: 200, body: { version: 2, nonce: encounter.nodeNonce, publicKey: this.#own.publicKey, proof } };
   }
 
   async #joinBundle(req: IncomingMessage): Promise<Answer> {
@@ -192,7 +197,7 @@ class EnrolmentListener {
         attempt: joinFile.attempt,
         provisioner: req.socket.remoteAddress,
       });
-      return { status: 201, body: { born: true } };
+      return { status: 201, body: req.url === enrolmentPaths.joinBundleV1 ? { born: true } : { joined: true } };
     }
     this.#giving = false;
     if (typeof taken === "string") return this.#refuse(req, 422, taken);

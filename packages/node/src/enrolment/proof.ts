@@ -19,7 +19,7 @@ export const isNonce = (value: unknown): value is string => typeof value === "st
 /** By which the machine shows that it is the one with this join token. */
 export const nodeProof = (joinFile: JoinFile, encounter: Encounter): string => prove(joinFile, encounter, ["node"]);
 
-/** By which the provisioner shows that it is the provisioner, and that this is what it sends. */
+/** By which the provisioner shows that it holds the join token and sent this body. The label "maker" is part of the protocol. */
 export const provisionerProof = (joinFile: JoinFile, encounter: Encounter, body: Uint8Array): string =>
   prove(joinFile, encounter, ["maker", createHash("sha256").update(body).digest("hex")]);
 

@@ -106,7 +106,8 @@ async function introduce(e: Enrol, tlsKey: KeyObject, agent: OneSocket, signal: 
   }
   const body = await joinBundleBody(e.identity, publicKey);
   const headers = { [proofHeader]: provisionerProof(e.joinFile, encounter, body) };
-  const { status, body: answer } = await post(agent, enrolmentPaths.joinBundle, body, headers, signal);
+  const path = hello.body["version"] === undefined ? enrolmentPaths.joinBundleV1 : enrolmentPaths.joinBundle;
+  const { status, body: answer } = await post(agent, path, body, headers, signal);
   if (status === 201) return "enrolled";
   const why = String(answer["why"]).slice(0, 500);
   if (status === 409 || status >= 500) return { silent: why };

@@ -1,5 +1,6 @@
 /** What runs on a new machine before aetherd does: a script of POSIX sh and a unit of systemd. */
 import { finalExitCodes } from "../process/exit-codes.ts";
+import type { JoinFileVersion } from "./join-file.ts";
 
 /** From where the machine gets Node and aetherd: the URL, and the SHA-256 of the file as 64 hex digits. */
 export interface Bundle {
@@ -16,11 +17,19 @@ export function parseBundleUrl(text: string): Bundle | null {
 }
 
 export const paths = {
-  joinFile: "/etc/aether/birth.json",
+  join: "/etc/aether/join.json",
+  /** The join file of version 1. */
+  birth: "/etc/aether/birth.json",
   script: "/etc/aether/start.sh",
   unit: "/etc/systemd/system/aetherd.service",
   home: "/opt/aether",
   state: "/var/lib/aether",
+} as const;
+
+/** Where each version of the join file lies, and the option of aetherd that names it. */
+export const joinFileNames = {
+  1: { option: "--birth", path: paths.birth },
+  2: { option: "--join", path: paths.join },
 } as const;
 
 /** The file in {@link paths}.home that says which bundle lies there, written last. */
@@ -31,7 +40,7 @@ export const bundleMark = ".sha256";
  * machine whose first start was cut short goes on at the next. Under AETHER_ROOT, for tests, all paths are below that folder and no user is
  * made. AETHER_RETRY_S: seconds between two tries to fetch.
  */
-export const startScript = (bundle: Bundle | null): string => `#!/bin/sh
+export const startScript = (bundle: Bundle | null, version: JoinFileVersion = 1): string => `#!/bin/sh
 set -eu
 umask 022
 root=\${AETHER_ROOT:-}
@@ -86,7 +95,7 @@ if [ "\${1:-}" = bundle ]; then
 fi
 if [ -z "$root" ]; then
   id aether >/dev/null 2>&1 || useradd --system --home-dir ${paths.state} --shell /usr/sbin/nologin aether
-  chown aether "$root${paths.joinFile}"
+  chown aether "$root${joinFileNames[version].path}"
 fi
 systemctl daemon-reload
 systemctl enable aetherd.service
@@ -95,7 +104,10 @@ systemctl start --no-block aetherd.service
 
 const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
 
-export const unit = (nodeOptions: readonly string[]): string => `[Unit]
+export const aetherdLine = (nodeOptions: readonly string[]): string =>
+  [`${paths.home}/bin/node`, ...nodeOptions, `${paths.home}/aetherd.js`].join(" ");
+
+export const unit = (nodeOptions: readonly string[], version: JoinFileVersion = 1): string => `[Unit]
 Description=Aether node
 Wants=network-online.target
 After=network-online.target
@@ -103,7 +115,7 @@ After=network-online.target
 [Service]
 User=aether
 ExecStartPre=+/bin/sh ${paths.script} bundle
-ExecStart=${[`${paths.home}/bin/node`, ...nodeOptions, `${paths.home}/aetherd.js`, "--birth", paths.joinFile].join(" ")}
+ExecStart=${aetherdLine(nodeOptions)} ${joinFileNames[version].option} ${joinFileNames[version].path}
 StateDirectory=aether
 StateDirectoryMode=0700
 TimeoutStartSec=3h

@@ -53,6 +53,11 @@ describe("user data", () => {
     expect(text).toMatch(/^[\n\x20-\x7e]*$/);
   });
 
+  it("is what 0.2.0 wrote, so that an attempt outlasts an upgrade and an older aetherd can read it", () => {
+    const digest = createHash("sha256").update(reveal(userDataFor(joinFile, null)));
+    expect(digest.digest("hex")).toBe("583780588480d4da2f4243c78d4e920d98a863b22509369d673bd48333f0d09b");
+  });
+
   it("shows its join token to nobody but the machine's root", () => {
     const userData = userDataFor(joinFile, bundle);
     expect(inspect(userData) + JSON.stringify({ userData })).not.toContain(reveal(token));

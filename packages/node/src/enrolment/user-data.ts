@@ -5,20 +5,25 @@
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
 import { daemonNodeOptions } from "../process/node-options.ts";
-import { joinFileText, type JoinFile } from "./join-file.ts";
-import { paths, startScript, unit, type Bundle } from "./start-script.ts";
+import { joinFileText, type JoinFile, type JoinFileVersion } from "./join-file.ts";
+import { joinFileNames, paths, startScript, unit, type Bundle } from "./start-script.ts";
 
 const head = "#cloud-config\n";
 
-/** At most 16 KiB are for all vendors; this is some 4 KiB. The same join file and bundle give the same text. */
-export function userDataFor(joinFile: JoinFile, bundle: Bundle | null): Redacted {
+/**
+ * At most 16 KiB are for all vendors; this is some 4 KiB. The same join file and bundle give the same text, in every release: providers
+ * know an attempt by its digest. The join file is of version 1, because the machine's aetherd may be of any release.
+ */
+export const userDataFor = (joinFile: JoinFile, bundle: Bundle | null): Redacted =>
+  redact(head + ascii(JSON.stringify(cloudConfigFor(joinFile, bundle, 1))) + "\n");
+
+export function cloudConfigFor(joinFile: JoinFile, bundle: Bundle | null, version: JoinFileVersion): CloudConfig {
   const files = [
-    { path: paths.joinFile, permissions: "0600", content: joinFileText(joinFile) },
-    { path: paths.script, permissions: "0755", content: startScript(bundle) },
-    { path: paths.unit, permissions: "0644", content: unit(daemonNodeOptions) },
+    { path: joinFileNames[version].path, permissions: "0600", content: joinFileText(joinFile, version) },
+    { path: paths.script, permissions: "0755", content: startScript(bundle, version) },
+    { path: paths.unit, permissions: "0644", content: unit(daemonNodeOptions, version) },
   ];
-  const config = { write_files: files, runcmd: [["sh", paths.script]] };
-  return redact(head + ascii(JSON.stringify(config)) + "\n");
+  return { write_files: files, runcmd: [["sh", paths.script]] };
 }
 
 /** YAML reads fewer characters as they stand than JSON does. */

@@ -7,9 +7,9 @@ import { JoinNode, RejoinNode } from "@aether/core/node/commands";
 import { randomUUID } from "node:crypto";
 import { failpoints } from "@aether/core/kernel/failpoint";
 import type { NodeId } from "@aether/raft/types";
-import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";
-import type { PeerHttp } from "../member/peer-http.ts";
-import type { PeerAddress } from "../member/peer-addresses.ts";
+import { gatherStatuses, type PeerStatus } from "./peer-status.ts";
+import type { PeerHttp } from "./peer-http.ts";
+import type { PeerAddress } from "./peer-addresses.ts";
 
 /** What the rows say is to be done. */
 export type Place =
