@@ -1,21 +1,45 @@
-/** What version 0.1.0 exported and has moved since is still found at its old path. */
+/** What a release exported is still found under its old path and name: docs/internals/contracts.md, "Released exports". */
+import { execFileSync } from "node:child_process";
 import { expect, it } from "vitest";
+import released from "../fixtures/releases/exports.json" with { type: "json" };
+import removed from "../fixtures/releases/removed-exports.json" with { type: "json" };
 
-it.each([
-  ["momentText parseMoment", () => import("@aether/cli/backup/moment")],
-  ["caFile issueMember issuePeople openAuthority pairOf", () => import("@aether/cli/bootstrap/pki")],
-  ["findSecret", () => import("@aether/cli/provision/cluster-plan")],
-  ["memberNameAt", () => import("@aether/cli/recover/old-members")],
-  ["settingsTable", () => import("@aether/cli/settings/table")],
-  ["readAll readAudit readHistory", () => import("@aether/node/server/released-operations")],
-  ["isPermitted", () => import("@aether/cloud/azure/preflight")],
-  ["featureLevel", () => import("@aether/core/cluster-rules/decide")],
-  ["pushHint", () => import("@aether/node/backup/pusher")],
-  ["splitAddress", () => import("@aether/node/member/peer-http")],
-  ["aheadOf", () => import("@aether/store/git/outgoing")],
-  ["firstBand", () => import("@aether/store/git/remote-push")],
-  ["Refused Unreachable", () => import("@aether/store/git/smart-http")],
-  ["Diverged", () => import("@aether/store/git/transfer")],
-])("still exported: %s", async (names, load) => {
-  expect(Object.keys(await load())).toEqual(expect.arrayContaining(names.split(" ")));
+/** Run by Node itself, so that paths are resolved as they are for a user. */
+const listExports = `
+  const found = {};
+  for (const path of process.argv.slice(1)) found[path] = await import(path).then(Object.keys, (error) => error.message);
+  console.log(JSON.stringify(found));
+`;
+
+it("every released export can be imported, apart from those that are listed with a replacement", () => {
+  const args = ["--input-type=module", "--eval", listExports, ...Object.keys(released)];
+  const printed = execFileSync(process.execPath, args, { cwd: import.meta.dirname, encoding: "utf8", timeout: 240_000 });
+  const found = JSON.parse(printed) as Record<string, readonly string[] | string>;
+  const replacements: Record<string, Record<string, string>> = removed;
+  const missing = Object.entries(released).flatMap(([path, names]) => {
+    const now = found[path] ?? [];
+    return names
+      .split(" ")
+      .filter((name) => !replacements[path]?.[name] && (typeof now === "string" || !now.includes(name)))
+      .map((name) => `${name} of ${path}${typeof now === "string" ? `: ${now}` : ""}`);
+  });
+  expect(missing).toEqual([]);
+}, 250_000);
+
+it("the old functions of enrolment take and give the old field names", async () => {
+  const path = "@aether/node/enrolment/birth-file";
+  const { birthText, parseBirth } = await import(path);
+  const cluster = { id: "ab".repeat(16), name: "prod" };
+  const file = {
+    version: 1,
+    cluster,
+    node: "n1",
+    attempt: 1,
+    port: 7400,
+    caFingerprint: "cd".repeat(32),
+    ticket: "t".repeat(43),
+  };
+  const { ok: birth } = parseBirth(JSON.stringify(file));
+  expect(birth).toHaveProperty("ticket");
+  expect(JSON.parse(birthText(birth))).toEqual(file);
 });

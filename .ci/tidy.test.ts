@@ -94,7 +94,7 @@ describe("source files", () => {
         file.endsWith(".test.ts") ||
         file.startsWith("bench/") ||
         file.startsWith(".ci/") ||
-        /^packages\/[a-z]+\/bin\//.test(file) ||
+        /^packages\/[a-z]+\/(bin|released)\//.test(file) ||
         /^packages\/core\/src\/[a-z-]+\/testing\/samples\.ts$/.test(file) ||
         file === "packages/cli/src/aether.ts" ||
         file === "packages/node/src/aetherd.ts" ||

@@ -1,7 +1,9 @@
-/**
- * Aether's own lint rules: the floors of the house, the purity of the rules, and deep imports of effect.
- * The floors are data: a package may import those listed and nothing else of ours.
- */
+/** Aether's own lint rules: who may import whom (docs/internals/layers.md), the purity of the rules, and deep imports of effect. */
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { circleThrough, folderGraph, folderOf, isTest } from "./folders.js";
+
+/** A package may import those listed and nothing else of ours. */
 const floors = {
   core: [],
   raft: [],
@@ -12,14 +14,19 @@ const floors = {
   sim: ["cli", "node", "store", "cloud", "raft", "core"],
 };
 
-const isTest = (file) => /\.test\.ts$|\/testing\//.test(file);
 const roomOf = (file) => /packages\/([a-z-]+)\/src\//.exec(file)?.[1];
 const isPure = (file) => !isTest(file) && (/packages\/core\/src\//.test(file) || /packages\/raft\/src\/core\//.test(file));
 
 /** Calls `check(node, specifier)` for every static import, re-export and literal dynamic import. */
 const onImports = (check) => {
   const visit = (node) => node.source && typeof node.source.value === "string" && check(node, node.source.value);
-  return { ImportDeclaration: visit, ExportNamedDeclaration: visit, ExportAllDeclaration: visit, ImportExpression: visit };
+  return {
+    ImportDeclaration: visit,
+    ExportNamedDeclaration: visit,
+    ExportAllDeclaration: visit,
+    ImportExpression: visit,
+    TSImportType: visit,
+  };
 };
 
 const floorsRule = {
@@ -44,6 +51,77 @@ const floorsRule = {
     });
   },
 };
+
+/**
+ * A rule about imports of our own files. `judge` gets `from` and `to` as paths below the folder `packages`, such as "node/src/aetherd.ts",
+ * and answers with a complaint or null.
+ */
+const importRule = (judge) => ({
+  create(context) {
+    const [, root, inside, outside] =
+      /^(.*)\/(?:packages\/([a-z-]+\/src\/.*)|((?:bench|\.ci)\/.*))$/.exec(context.filename) ?? [];
+    if (root === undefined) return {};
+    const from = inside ?? `../${outside}`;
+    return onImports((node, specifier) => {
+      const [, name, path] = /^@aether\/([a-z-]+)\/(.+)$/.exec(specifier) ?? [];
+      if (name === undefined && !specifier.startsWith(".")) return;
+      const to = name === undefined ? join(dirname(from), specifier) : `${name}/src/${path}.ts`;
+      const message = judge({ packages: join(root, "packages"), from, to, node });
+      if (message !== null) context.report({ node, message });
+    });
+  },
+});
+
+const graphs = new Map();
+
+const folderOrderRule = importRule(({ packages, from, to }) => {
+  const prefix = `${folderOf(from)}/src/`;
+  if (isTest(from) || !to.startsWith(prefix)) return null;
+  const [here, there] = [from, to].map((path) => folderOf(path.slice(prefix.length)));
+  if (here === there) return null;
+  const src = join(packages, prefix);
+  if (!graphs.has(src)) graphs.set(src, folderGraph(src));
+  const circle = circleThrough(graphs.get(src), here, there);
+  // A circle of single files is left to import/no-cycle.
+  if (circle === null || circle.every((part) => part.endsWith(".ts"))) return null;
+  const files = circle.slice(1, -1).map((folder, at) =>
+    graphs
+      .get(src)
+      .get(folder)
+      .get(circle[at + 2]),
+  );
+  return `folders import each other in a circle: ${circle.join(" → ")} (through ${files.join(", ")}); move what they share below them`;
+});
+
+/** What puts a program together, and the one file that may import it. */
+const entryPoints = { "node/src/daemon/": "node/src/aetherd.ts", "cli/src/main.ts": "cli/src/aether.ts" };
+
+const entryPointsRule = importRule(({ from, to }) => {
+  const [top, entry] = Object.entries(entryPoints).find(([path]) => to.startsWith(path)) ?? [];
+  if (top === undefined || from === entry || from.startsWith(top) || isTest(from)) return null;
+  return `only ${entry} may import ${top}: move what is needed into a lower folder`;
+});
+
+const agentApartRule = importRule(({ from, to }) => {
+  const agent = "node/src/agent/";
+  if (!from.startsWith(agent) || isTest(from) || to.startsWith(agent) || to.startsWith("core/")) return null;
+  return `${agent} may import only itself, core and libraries, not ${to}: have it passed in`;
+});
+
+const noOldExportsRule = importRule(({ packages, to, node }) => {
+  const kept = "is only kept for users of earlier releases";
+  if (/^(\.\.\/packages\/)?[a-z-]+\/released\//.test(to)) return `${to} ${kept}: import from src`;
+  const [, name, path] = /^@aether\/([a-z-]+)\/(.+)$/.exec(node.source.value) ?? [];
+  if (name === undefined || !existsSync(join(packages, name, "package.json"))) return null;
+  const target = JSON.parse(readFileSync(join(packages, name, "package.json"), "utf8")).exports[`./${path}`];
+  if (target === undefined) return null;
+  const see = `see ${join("packages", name, target)}`;
+  if (!existsSync(join(packages, to))) return `${node.source.value} ${kept}: ${see}`;
+  // The path is still in use. Old are the names that its file in released/ lists.
+  const names = readFileSync(join(packages, name, target), "utf8").match(/\w+(?=\s*[,}])/g) ?? [];
+  const old = node.specifiers?.map((one) => (one.imported ?? one.local).name).find((one) => names.includes(one));
+  return old === undefined ? null : `${old} of ${node.source.value} ${kept}: ${see}`;
+});
 
 const impureGlobals = new Set([
   "Date",
@@ -97,5 +175,13 @@ const deepEffectRule = {
 
 export default {
   meta: { name: "aether" },
-  rules: { floors: floorsRule, purity: purityRule, "deep-effect": deepEffectRule },
+  rules: {
+    floors: floorsRule,
+    "folder-order": folderOrderRule,
+    "entry-points": entryPointsRule,
+    "agent-apart": agentApartRule,
+    "no-old-exports": noOldExportsRule,
+    purity: purityRule,
+    "deep-effect": deepEffectRule,
+  },
 };

@@ -182,6 +182,3 @@ async function resolvedSources(plan: ClusterPlan, folder: ClusterFolder, shell: 
   };
   return { ...sources, fromProvider: valueOf };
 }
-
-// Version 0.1.0 exported these from here.
-export { findSecret } from "../identity/cluster-secret.ts";

@@ -147,7 +147,7 @@ async function confirm(call: Invocation, shell: Shell, { cluster: { name } }: Fo
   );
 }
 
-/** What this computer will know of the cluster. Its node asks nobody to be taken in: it is the one that others ask. */
+/** What this computer will know of the cluster. Its node does not ask to join: it is the one that others ask. */
 function plan(disk: FoundDisk, node: string, report: FolderReport): RecoverJournal {
   const { cluster, journal, settings, configuration, source, target } = disk;
   const self = { name: node, member: report.member.id, address: report.address };

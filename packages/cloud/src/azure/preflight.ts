@@ -143,6 +143,3 @@ async function identityCheck(place: Place, identity: string, signal: AbortSignal
     ? passed(check, `${name}, which nodes may be given`)
     : refused(check, `${name}: it may not be given to machines`, assign(place, '"Managed Identity Operator"', id));
 }
-
-// Version 0.1.0 exported these from here.
-export { isPermitted, type PreflightParts } from "./preflight-parts.ts";

@@ -170,9 +170,6 @@ export function decideLeader(world: World, command: typeof commands.RecordLeader
   return { events: [events.LeaderElected.of(id, { node, member, term })] };
 }
 
-// Version 0.1.0 exported these from here.
-export { featureLevel } from "../cluster/feature-level.ts";
-
 /** Levels only rise: what was written of a higher one stays in the log. */
 export function decideRaise(world: World, { id, level }: typeof commands.RaiseFeatureLevel.Type): Decision {
   const row = rowOf(world, id);

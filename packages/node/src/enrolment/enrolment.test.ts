@@ -1,4 +1,4 @@
-/** Makers and machines over real TLS on loopback: who is believed, who is not, and what is on the disk afterwards. */
+/** Provisioners and machines over real TLS on loopback: who is believed, who is not, and what is on the disk afterwards. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer as createTls, connect as connectTls, type TLSSocket } from "node:tls";

@@ -1,6 +1,6 @@
 /**
- * The product's code that a simulated process consists of. A release's fixture is this file, bundled in a checkout of that release:
- * after a change here, make it again (fixtures/releases/6fca4e5/README.md).
+ * The product's code that a simulated process consists of. A release's fixture holds the same parts under that release's names:
+ * after a change here, map them in build.ts.
  */
 export { featureLevel } from "@aether/core/cluster/feature-level";
 export { registry } from "@aether/core/registry";

@@ -122,6 +122,3 @@ async function namesReached(repository: Repository, { commits, cut, copied }: Li
   }
   return names;
 }
-
-// Version 0.1.0 exported these from here.
-export { aheadOf, type Ahead } from "./ahead.ts";

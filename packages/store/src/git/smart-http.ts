@@ -194,6 +194,3 @@ async function beginning(answer: IncomingMessage): Promise<string> {
   const text = Buffer.concat(parts).toString().slice(0, reasonBytes);
   return /<html|<!doctype/i.test(text) ? "" : text.replaceAll(/\s+/g, " ").trim();
 }
-
-// Version 0.1.0 exported these from here.
-export { Refused, Unreachable } from "./remote-faults.ts";

@@ -28,6 +28,3 @@ export interface Sent {
 
 /** A name for files that are being made, in a folder that others may write to as well. */
 export const making = (what: string): string => `${what}-${randomBytes(6).toString("hex")}`;
-
-// Version 0.1.0 exported these from here.
-export { Diverged } from "./remote-faults.ts";

@@ -5,7 +5,7 @@ import { theCluster } from "@aether/core/cluster/state";
 import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { Stored } from "@aether/core/kernel/world";
 import { restorations } from "@aether/core/restoration/state";
-import type { BackupDeps } from "../backup/operations.ts";
+import type { BackupDeps } from "../src/backup/operations.ts";
 import {
   readPoint,
   submitCommand,
@@ -13,9 +13,9 @@ import {
   type Consistency,
   type OperationDeps,
   type Written,
-} from "../gateway/operations.ts";
-import { compacted, showEntry } from "../http/events-feed.ts";
-import { listTables } from "./lists.ts";
+} from "../src/gateway/operations.ts";
+import { compacted, showEntry } from "../src/http/events-feed.ts";
+import { listTables } from "../src/server/lists.ts";
 
 const historyLimitDefault = 100;
 const entriesMax = 1_000;

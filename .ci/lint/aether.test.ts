@@ -1,0 +1,81 @@
+/** The rules about imports, tried by the real linter on a small tree. */
+import { spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterAll, beforeAll, expect, it } from "vitest";
+
+/** A file below packages/, the kind of its one import, what it imports, and the complaint if there is one. */
+const files: readonly (readonly [string, keyof typeof kinds, string, string?])[] = [
+  ["store/src/a/one.ts", "value", "../b/deep/one.ts", "a → b → c → a (through b/deep/one.ts, c/one.ts)"],
+  ["store/src/b/deep/one.ts", "type", "../../c/one.ts", "b → c → a → b"],
+  ["store/src/c/one.ts", "dynamic", "../a/two.ts", "c → a → b → c"],
+  ["store/src/above/one.ts", "value", "../a/one.ts"],
+  ["store/src/a/one.test.ts", "value", "../above/one.ts"],
+  ["store/src/a/testing/fake.ts", "value", "../../above/one.ts"],
+  ["store/src/a/comment.ts", "comment", "../above/one.ts"],
+  ["raft/src/top.ts", "reexport", "./a/one.ts", "top.ts → a → top.ts"],
+  ["raft/src/a/one.ts", "typeQuery", "../top.ts", "a → top.ts → a"],
+  ["core/src/new-noun/state.ts", "value", "../kernel/world.ts"],
+  ["core/src/registry.ts", "value", "./new-noun/state.ts"],
+  ["core/src/kernel/world.ts", "value", "@aether/store/a/one", "may not import packages/store"],
+  ["node/src/aetherd.ts", "value", "./daemon/main.ts"],
+  ["node/src/daemon/main.ts", "value", "./run.ts"],
+  ["node/src/server/one.ts", "type", "../daemon/run.ts", "only node/src/aetherd.ts"],
+  ["sim/src/one.ts", "value", "@aether/node/daemon/run", "only node/src/aetherd.ts"],
+  ["cli/src/aether.ts", "value", "./main.ts"],
+  ["cli/src/shell/one.ts", "dynamic", "../main.ts", "only cli/src/aether.ts"],
+  ["node/src/agent/own.ts", "value", "./sensors/load.ts"],
+  ["node/src/agent/core.ts", "value", "@aether/core/registry"],
+  ["node/src/agent/library.ts", "value", "ws"],
+  ["node/src/agent/member.ts", "type", "../member/member.ts", "only itself, core and libraries"],
+  ["node/src/agent/store.ts", "value", "@aether/store/a/one", "only itself, core and libraries"],
+  ["node/src/agent-hub/one.ts", "value", "../member/member.ts"],
+  ["cli/src/old/path.test.ts", "value", "@aether/store/moved", "kept for users of earlier releases"],
+  ["cli/src/old/name.ts", "value", "@aether/store/a/one", "kept for users of earlier releases"],
+  ["cli/src/old/present-name.ts", "type", "@aether/store/a/one"],
+  ["store/src/above/old.ts", "value", "../../released/one.ts", "kept for users of earlier releases"],
+];
+const kinds = {
+  value: "import { x } from %;",
+  type: "import type { X } from %;",
+  typeQuery: "export type X = import(%).X;",
+  dynamic: "await import(%);",
+  reexport: "export { x } from %;",
+  comment: "// import { x } from %;",
+};
+
+const root = mkdtempSync(join(tmpdir(), "aether-lint-"));
+let diagnostics: readonly { readonly filename: string; readonly message: string }[] = [];
+
+function write(path: string, text: string): void {
+  mkdirSync(dirname(join(root, path)), { recursive: true });
+  writeFileSync(join(root, path), text);
+}
+
+beforeAll(() => {
+  for (const [file, kind, specifier] of files) write(`packages/${file}`, kinds[kind].replace("%", `"${specifier}"`));
+  write(
+    "packages/store/package.json",
+    JSON.stringify({ exports: { "./moved": "./src/a/one.ts", "./a/one": "./released/one.ts" } }),
+  );
+  write("packages/store/released/one.ts", `export { y as x } from ${JSON.stringify("../src/a/one.ts")};`);
+  const ours = JSON.parse(readFileSync(join(import.meta.dirname, "../oxlintrc.json"), "utf8")) as { rules: object };
+  const rules = Object.fromEntries(Object.entries(ours.rules).filter(([name]) => name.startsWith("aether/")));
+  write(
+    "lint.json",
+    JSON.stringify({ jsPlugins: [join(import.meta.dirname, "aether.js")], categories: { correctness: "off" }, rules }),
+  );
+  const oxlint = join(import.meta.dirname, "../../node_modules/oxlint/bin/oxlint");
+  const { stdout } = spawnSync(process.execPath, [oxlint, "-c", "lint.json", "-f", "json", "packages"], {
+    cwd: root,
+    encoding: "utf8",
+  });
+  ({ diagnostics } = JSON.parse(stdout));
+}, 60_000);
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+it.for(files)("%s with a %s import of %s", ([file, , , complaint]) => {
+  const said = diagnostics.filter(({ filename }) => filename === `packages/${file}`).map(({ message }) => message);
+  expect(said).toEqual(complaint === undefined ? [] : expect.arrayContaining([expect.stringContaining(complaint)]));
+});

@@ -1,0 +1,2 @@
+export * from "../../src/cloud/check.ts";
+export type { Checked } from "../../src/cloud/checks.ts";

@@ -1,0 +1,1 @@
+export { makeCloudProvisioner as makeCloudMaker } from "../../src/cloud/cloud-provisioner.ts";

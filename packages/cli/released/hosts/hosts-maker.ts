@@ -1,0 +1,1 @@
+export { makeHostsProvisioner as makeHostsMaker, preflightHosts, rollBack } from "../../src/hosts/hosts-provisioner.ts";

@@ -1,0 +1,2 @@
+export * from "../../src/gcp/preflight.ts";
+export type { PreflightParts } from "../../src/azure/preflight-parts.ts";

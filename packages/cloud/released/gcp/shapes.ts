@@ -1,0 +1,2 @@
+export * from "../../src/gcp/shapes.ts";
+export { ProjectShape } from "../adapters.ts";

@@ -1,0 +1,2 @@
+export * from "../../src/hetzner/shapes.ts";
+export { NamedList } from "../adapters.ts";

@@ -1,0 +1,2 @@
+export { bundles, upgrades } from "../adapters.ts";
+export { FinalizeAnswer, TrialRequest, UpgradeAnswer } from "../../src/upgrade/routes.ts";

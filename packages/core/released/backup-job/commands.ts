@@ -1,0 +1,2 @@
+export * from "../../src/backup-job/commands.ts";
+export { backupRules as backupCommands } from "../../src/backup-job/decide.ts";

@@ -1,0 +1,2 @@
+export * from "../../src/cluster/commands.ts";
+export { clusterRules as clusterCommands } from "../../src/cluster-rules/decide.ts";

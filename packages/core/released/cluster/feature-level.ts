@@ -1,0 +1,2 @@
+export * from "../../src/cluster/feature-level.ts";
+export { decideRaise } from "../../src/cluster-rules/decide.ts";

@@ -1,0 +1,1 @@
+export { instanceCondition as fleet } from "../../src/instance-condition/instance-condition.ts";

@@ -1,0 +1,2 @@
+export * from "../../src/instance/state.ts";
+export { failedAttemptsMax as fruitlessMax } from "../../src/instance/state.ts";

@@ -1,0 +1,2 @@
+export * from "../../src/kernel/noun.ts";
+export type { BackupCodec as BackupFacet } from "../../src/kernel/noun.ts";

@@ -1,0 +1,2 @@
+export * from "../../src/node/commands.ts";
+export { nodeRules as nodeCommands } from "../../src/node/decide.ts";

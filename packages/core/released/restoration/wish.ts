@@ -1,0 +1,1 @@
+export { type DesiredThing as Wish, desiredThingsFault as wishesFault } from "../../src/restoration/desired-thing.ts";

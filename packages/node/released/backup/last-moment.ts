@@ -1,0 +1,1 @@
+export { type Found, LastReplay as LastMoment } from "../../src/backup/last-replay.ts";

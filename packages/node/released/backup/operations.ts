@@ -1,0 +1,2 @@
+export * from "../../src/backup/operations.ts";
+export { readRestoration, recordDrill } from "../operations.ts";

@@ -1,0 +1,2 @@
+export { type Birth, birthText, parseBirth } from "../adapters.ts";
+export { certificateFingerprint, keyFingerprint } from "../../src/enrolment/join-file.ts";

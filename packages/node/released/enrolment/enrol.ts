@@ -1,0 +1,2 @@
+export { type Enrol, enrol } from "../adapters.ts";
+export { EnrolmentFailed, type EnrolmentFault } from "../../src/enrolment/provisioner.ts";

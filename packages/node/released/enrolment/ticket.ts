@@ -1,0 +1,1 @@
+export { type JoinTokenFor as TicketFor, deriveJoinToken as deriveTicket } from "../../src/enrolment/join-token.ts";

@@ -1,0 +1,2 @@
+export * from "../../src/enrolment/user-data.ts";
+export { userDataFor } from "../adapters.ts";

@@ -1,0 +1,2 @@
+export { type WaitEnded, type WaitingRoomOptions, awaitMaker, doors } from "../adapters.ts";
+export { proofHeader } from "../../src/enrolment/listener.ts";

@@ -1,0 +1,1 @@
+export { type PeriodicTask as Chore, atOnce } from "../../src/fleet/executor.ts";

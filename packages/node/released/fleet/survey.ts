@@ -1,0 +1,5 @@
+export {
+  type OrphanScanParts as SurveyParts,
+  makeOrphanScan as makeSurvey,
+  orphanScanEveryMs as surveyEveryMs,
+} from "../../src/fleet/orphan-scan.ts";

@@ -1,0 +1,6 @@
+export {
+  type HeardStatus as HeardNotes,
+  PeerStatus as PeerNotes,
+  decodePeerStatus as decodePeerNotes,
+  gatherStatuses as gatherNotes,
+} from "../../src/member/peer-status.ts";

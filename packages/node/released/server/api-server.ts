@@ -1,0 +1,2 @@
+export * from "../../src/server/api-server.ts";
+export { bodyBytesMax } from "@aether/core/kernel/route";

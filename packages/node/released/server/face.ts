@@ -1,0 +1,1 @@
+export { serveRoutes as openFace } from "../../src/daemon/listen.ts";

@@ -1,0 +1,6 @@
+export {
+  type Call,
+  type HttpsServer as FrontDoor,
+  type HttpsServerOptions as FrontDoorOptions,
+  openHttpsServer as openFrontDoor,
+} from "../../src/server/https-server.ts";

@@ -1,0 +1,1 @@
+export { numberFault } from "@aether/core/setting/number-fault";

@@ -1,0 +1,7 @@
+export {
+  type IndexRange,
+  type WorldAt as MomentFound,
+  type WorldAtParts as MomentParts,
+  indexAt,
+  worldAt,
+} from "../../src/backup/world-at.ts";

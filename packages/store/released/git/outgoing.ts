@@ -1,0 +1,2 @@
+export * from "../../src/git/outgoing.ts";
+export { type Ahead, aheadOf } from "../../src/git/ahead.ts";

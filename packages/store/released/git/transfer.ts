@@ -1,0 +1,2 @@
+export * from "../../src/git/transfer.ts";
+export { Diverged } from "../../src/git/remote-faults.ts";
