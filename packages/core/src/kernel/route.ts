@@ -9,6 +9,7 @@ import type { Written } from "./route-shapes.ts";
 import type { Table, World } from "./world.ts";
 
 export type Fields = Readonly<Record<string, Schema.Top>>;
+// oxlint-disable-next-line typescript/no-generated-empty-object-type -- reading an undeclared parameter must not compile
 type NoFields = Record<never, never>;
 
 /** Who may call what. It is checked before the body is read; a command's own roles are checked later, by the store. */

@@ -79,7 +79,8 @@ export async function openApiServer(
       const fault = bodyFault(req, handlers.get(call.route)?.route.bodyBytesMax ?? bodyBytesMax);
       if (fault !== null) return refuseBody(req, res, fault);
       admitted.set(req, { req, res, call });
-      req.url = foldRest(call.url.pathname, call.route) + call.url.search;
+      // HttpApi's router would end the path at a semicolon.
+      req.url = foldRest(call.url.pathname, call.route).replaceAll(";", "%3B") + call.url.search;
       listener(req, res);
     },
     close: () => Effect.runPromise(Scope.close(scope, Exit.void)),

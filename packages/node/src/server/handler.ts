@@ -50,7 +50,7 @@ export interface Handler<D> {
 export const handle = <D, P extends Fields, Q extends Fields, B, A>(
   route: Route<P, Q, B, A>,
   serve: (parts: D, request: DecodedRequest<P, Q, B>) => Outcome<NoInfer<A>>,
-): Handler<D> => ({ route: route as Route, kind: "decoded", serve });
+): Handler<D> => ({ route, kind: "decoded", serve });
 
 /** For an answer that may be long: it is written as the client reads. */
 export const handleLong = <D, P extends Fields, Q extends Fields, B>(

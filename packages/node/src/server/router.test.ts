@@ -144,6 +144,7 @@ describe("a route that declares a command", () => {
     ["a", "{}"],
     ["a", null],
     ["a", '{"value":1.10}'],
+    ["a;b", '{"value":1}'],
     ["no%20key", '{"value":1}'],
   ])("refuses the key %s with the body %s as invalid", async (key, body) => {
     expect(await ask("PUT", `/v1/settings/${key}`, body)).toMatchObject({ status: 400, reason: "invalid" });
