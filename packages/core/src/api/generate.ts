@@ -6,7 +6,7 @@ export const clientPathsSource = (groups: readonly RouteGroup[]): string =>
   [
     "/**",
     " * The path of each route, for clients that cannot wait for the schemas to load.",
-    " * Made from the routes by `AETHER_WRITE_DOCS=1 npm test -- --project unit packages/core/src/api`; do not edit.",
+    " * Made from the routes by routes.test.ts with AETHER_WRITE_DOCS=1; do not edit.",
     " */",
     "const encode = encodeURIComponent;",
     "",
