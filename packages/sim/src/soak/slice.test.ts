@@ -18,6 +18,7 @@ it("simulation runs are sound: the slice of `npm test`", { timeout: crowdedMs },
   for (const name of ["faults.crashes", "faults.partitions", "faults.wipes", "faults.rot", "disk.errors", "network.lost"]) {
     expect({ name, count: counts[name] ?? 0 }).not.toEqual({ name, count: 0 });
   }
+  expect(counts["cloud.made"]).toBeGreaterThan(0);
   expect(counts["clients.done"]).toBeGreaterThan(10_000);
   expect(counts["history.compared"]).toBeGreaterThan(10_000);
 });

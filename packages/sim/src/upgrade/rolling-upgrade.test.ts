@@ -10,7 +10,8 @@ const seeds = [1, 2, 3, 4, 5, 6, 7, 8];
 describe("mixed versions", { timeout: 600_000 }, () => {
   it("have an old build with every part of the present one, in code of its own", () => {
     const old = oldBuild();
-    expect(Object.keys(old).toSorted()).toEqual(Object.keys(presentBuild).toSorted());
+    const parts = Object.keys(old).map((name) => (name === "makeLeaderDuties" ? "startControllers" : name));
+    expect(parts.toSorted()).toEqual(Object.keys(presentBuild).toSorted());
     expect(old.startDriver).not.toBe(presentBuild.startDriver);
     expect([old.featureLevel, old.registry.event("FeatureLevelRaised")]).toEqual([1, undefined]);
   });
