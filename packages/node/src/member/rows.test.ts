@@ -1,6 +1,8 @@
 import { describe, expect, it } from "vitest";
 import type { World } from "@aether/core/kernel/world";
 import type { NodeRow } from "@aether/core/node/state";
+import { registry } from "@aether/core/registry";
+import { scanningWorld } from "@aether/core/testing/full-scan";
 import { makeAddressBook, routeVia } from "./address-book.ts";
 import { nodeRows, standingOf } from "./rows.ts";
 
@@ -16,7 +18,10 @@ const row = (member: number, over: Partial<NodeRow> = {}): NodeRow => ({
   ...over,
 });
 const worldOf = (...rows: readonly NodeRow[]): World =>
-  ({ all: () => rows.map((r) => ({ id: r.name, version: 1, index: 1, at: 0, row: r })) }) as unknown as World;
+  scanningWorld(
+    { all: () => rows.map((r) => ({ id: r.name, version: 1, index: 1, at: 0, row: r })) } as unknown as World,
+    registry.nouns,
+  );
 const peer = (member: number) => ({ name: `n${member}`, member, address: `192.168.0.${member}:7400` });
 
 describe("what rows say of a member that knocks", () => {
