@@ -27,7 +27,8 @@ function branches(): readonly { readonly at: string; readonly words: readonly st
 /** Shell code that prints candidates for a value, or nothing for "file", which shells do themselves. */
 const candidates = (completion: Completion | undefined, typed = '"$word"'): string => {
   if (completion === undefined || completion === "file") return "";
-  if (completion === "setting" || completion === "thing") return `$(aether __complete ${completion} -- ${typed} 2>/dev/null)`;
+  if (completion === "node" || completion === "setting" || completion === "thing")
+    return `$(aether __complete ${completion} -- ${typed} 2>/dev/null)`;
   return typeof completion === "string" ? `$(aether __complete ${completion} 2>/dev/null)` : completion.join(" ");
 };
 
@@ -59,13 +60,19 @@ function bash(): string {
     const offer = flag.completion === "file" ? `-f` : `-W "${candidates(flag.completion)}"`;
     return `    ${namesOf(flag)}) COMPREPLY=($(compgen ${offer} -- "$word")); ${after}return ;;`;
   });
+  // Two commands may have a flag of one name with different choices.
+  const choices = visible().flatMap(({ path, flags }) =>
+    flags
+      .filter(({ completion }) => Array.isArray(completion))
+      .map(
+        ({ name, completion }) =>
+          `    "${path.join(" ")} --${name}") COMPREPLY=($(compgen -W "${candidates(completion)}" -- "$word")); return ;;`,
+      ),
+  );
   const complete = visible().map((command) => JSON.stringify(command.path.join(" ")));
   return `# aether completion for bash: source <(aether completion bash)
 _aether() {
   local word="\${COMP_WORDS[COMP_CWORD]}" before="\${COMP_WORDS[COMP_CWORD-1]}" typed="" words="" part value=""
-  case "$before" in
-${values.join("\n")}
-  esac
   for part in "\${COMP_WORDS[@]:1:$((COMP_CWORD-1))}"; do
     if [ -n "$value" ]; then value=""; continue; fi
     case "$part" in
@@ -77,6 +84,12 @@ ${values.join("\n")}
       *) typed="\${typed:+$typed }$part" ;;
     esac
   done
+  case "$typed $before" in
+${choices.join("\n")}
+  esac
+  case "$before" in
+${values.join("\n")}
+  esac
   case "$typed" in
 ${[...next, ...last].join("\n")}
   esac

@@ -63,7 +63,7 @@ export const eventCatalog: ReadonlyMap<string, { readonly noun: string; readonly
   ["MemberUpgraded", { noun: "upgrade", times: [] }],
   ["UpgradeStopped", { noun: "upgrade", times: [] }],
   ["UpgradeCompleted", { noun: "upgrade", times: [] }],
-  ["AgentTokenCreated", { noun: "agent-token", times: [] }],
+  ["AgentTokenCreated", { noun: "agent-token", times: ["expires"] }],
   ["AgentTokenUsed", { noun: "agent-token", times: [] }],
   ["AgentTokenRevoked", { noun: "agent-token", times: [] }],
   ["AgentTokenForgotten", { noun: "agent-token", times: [] }],

@@ -8,6 +8,7 @@ import { exit, Failure, usage } from "../shell/failure.ts";
 import { machineFault } from "../shell/machine-fault.ts";
 import { clusterFolder, type ClusterFolder } from "../home/home.ts";
 import { refuseHalfRecovered } from "../home/recover-journal.ts";
+import { noteInheritedAgents } from "../node/inherited-agents.ts";
 import { clusterFileHere } from "./init.ts";
 import { withClusterLock } from "../provider/local-cluster.ts";
 import { providerFor } from "../provider/provider-call.ts";
@@ -46,6 +47,7 @@ export const run: Run = async (call, shell) => {
     const ready = await bootstrapCluster(asked, shell, steps);
     for (const warning of steps.warnings) shell.err(`warning: ${warning}\n`);
     shell.out(call.output === "json" ? `${JSON.stringify(ready)}\n` : readyText(ready));
+    if (asked.from !== null) await noteInheritedAgents(shell, ready.name);
     return exit.done;
   } finally {
     process.off("SIGINT", onInterrupt).off("SIGTERM", onInterrupt);

@@ -1,10 +1,12 @@
 import { apiPaths } from "@aether/core/api/client-paths";
 import { dutyWord } from "@aether/core/node/transitions";
+import { renderAgents } from "./agents-text.ts";
 import { renderBackups, type BackupsView } from "./backups-text.ts";
 import { renderFleet } from "../cloud/fleet-text.ts";
 import type { BackupsAnswer, InstancesAnswer } from "../context/api.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
+import { clearScreen } from "../shell/screen.ts";
 import type { Shell } from "../shell/shell.ts";
 import { renderTable, type Column } from "../shell/table.ts";
 import { connectContext, contextOf, type Connection } from "../context/connection.ts";
@@ -20,7 +22,7 @@ export const run: Run = async (call, shell) => {
   const everyMs = call.duration("interval") ?? 1_000;
   for (;;) {
     const view = await look(call, shell);
-    show(view, call, shell, shell.outIsTerminal && call.output !== "json" ? "\u001B[H\u001B[2J" : "");
+    show(view, call, shell, shell.outIsTerminal && call.output !== "json" ? clearScreen : "");
     await new Promise((resolve) => setTimeout(resolve, everyMs));
   }
 };
@@ -124,7 +126,7 @@ export function renderStatus(view: StatusView, shell: Pick<Shell, "paint" | "col
   return [
     `cluster ${paint("bold", view.name)}   leader ${leader}   term ${view.term}   index ${view.index}${version}\n`,
     `${health}   ${agreement}\n`,
-    `${view.backup === null ? "" : renderBackups(view.backup, Date.now(), paint)}\n`,
+    `${view.backup === null ? "" : renderBackups(view.backup, Date.now(), paint)}${renderAgents(view, paint)}\n`,
     view.fleet === null || view.fleet === undefined ? "" : renderFleet(view.fleet, Date.now(), paint),
     renderUpgrade(view.upgrade ?? null),
     renderNotes(view, paint),

@@ -7,7 +7,7 @@ import { parseMoment } from "../shell/moment.ts";
 import type { Shell } from "../shell/shell.ts";
 import { followFrom, heldSpan, readSpan, startOfLast, startOfTime, type Reading, type Span } from "./feed.ts";
 import { renderEntry } from "./render.ts";
-import { notHeld, parseThing } from "./thing.ts";
+import { notHeld, parseThing, storedThing } from "./thing.ts";
 
 interface Query {
   readonly from: number | undefined;
@@ -25,7 +25,8 @@ export const run: Run = async (call, shell) => {
   const query = queryOf(call);
   const connection = await connect(call, shell);
   try {
-    if (call.integer("limit") !== 0) await show(connection.api, query, printer(call, shell), shell);
+    const thing = query.thing === undefined ? undefined : await storedThing(connection.api, query.thing, shell);
+    if (call.integer("limit") !== 0) await show(connection.api, { ...query, thing }, printer(call, shell, thing), shell);
     return exit.done;
   } catch (error) {
     const first = error instanceof Failure && error.reason === "compacted" ? /from=(\d+)/.exec(error.hint)?.[1] : undefined;
@@ -93,8 +94,7 @@ function queryOf(call: Invocation): Query {
   return { from: from === 0 ? undefined : from, sinceMs, last: call.integer("last"), thing, follow: call.switched("follow") };
 }
 
-function printer(call: Invocation, shell: Shell): Reading["onEntry"] {
-  const thing = call.text("for");
+function printer(call: Invocation, shell: Shell, thing: string | undefined): Reading["onEntry"] {
   let left = call.integer("limit") ?? Number.MAX_SAFE_INTEGER;
   let ahead = 0;
   return async (entry) => {

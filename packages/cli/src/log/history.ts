@@ -5,16 +5,17 @@ import type { Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { consistencyOf } from "../shell/stale.ts";
 import { renderEntry } from "./render.ts";
-import { notHeld, parseThing } from "./thing.ts";
+import { notHeld, parseThing, storedThing } from "./thing.ts";
 
 const pageEntries = 1_000;
 
 /** `aether history NOUN/ID`. */
 export const run: Run = async (call, shell) => {
-  const thing = call.arg("thing");
+  parseThing(call.arg("thing"));
+  const connection = await connect(call, shell);
+  const thing = await storedThing(connection.api, call.arg("thing"), shell);
   const { noun, id } = parseThing(thing);
   const path = `${apiPaths.log.history(noun, id)}?${consistencyOf(call)}`;
-  const connection = await connect(call, shell);
   let from = call.integer("from") ?? 1;
   let shown = 0;
   for (let left = call.integer("limit") ?? Number.MAX_SAFE_INTEGER; left > 0;) {

@@ -29,12 +29,25 @@ function isAbout({ type, id }: EntryAnswer["events"][number], thing: string): bo
 
 function renderEvent(event: EntryAnswer["events"][number], paint: Paint): string {
   const { type, v: _version, id, ...fields } = event;
-  const said = Object.entries(fields).filter(([, value]) => value !== "");
+  const said = (type.startsWith("Agent") ? agentFields(fields) : Object.entries(fields)).filter(([, value]) => value !== "");
   const times = eventCatalog.get(type)?.times ?? [];
   const shown = said.map(([key, value]) => `${key}=${fieldText(value, times.includes(key))}`);
   const text = printable(shown.join(" "));
   const cut = text.length > fieldsMax ? `${text.slice(0, fieldsMax)}…` : text;
   return `${paint("bold", type)} ${id}${cut === "" ? "" : `  ${paint("dim", cut)}`}`;
+}
+
+/** Profile and receipt spread out, without digests, stamps and what is empty. */
+function agentFields({
+  profile,
+  state,
+  key: _key,
+  hash: _hash,
+  stamp: _stamp,
+  ...rest
+}: Record<string, unknown>): [string, unknown][] {
+  const spread = { ...rest, ...(profile as object), ...(state as object) };
+  return Object.entries(spread).filter(([, value]) => !["null", "[]", "{}"].includes(JSON.stringify(value)));
 }
 
 function fieldText(value: unknown, isTime: boolean): string {

@@ -4,6 +4,7 @@
  */
 import type { Instance } from "@aether/cloud/provider";
 import { apiPaths } from "@aether/core/api/client-paths";
+import type { AgentSummary } from "@aether/core/roster/summary";
 import type { MemberRelease } from "@aether/core/upgrade/release";
 import { dialOf, readJournal } from "../home/journal.ts";
 import type { Connection } from "../context/connection.ts";
@@ -41,6 +42,9 @@ export interface MemberView {
   readonly version?: string;
   readonly release?: MemberRelease;
   readonly certificate?: NonNullable<MemberAnswer["certificate"]>;
+  /** How many agents it serves, and why its port for them is closed. */
+  readonly agentSessions?: number;
+  readonly agentFault?: string | null;
   /** With provider hosts, on the computer that made the cluster. */
   readonly host?: string;
   readonly pid?: number;
@@ -63,6 +67,7 @@ export interface ClusterView {
   /** Do the members' states agree? Null when no two of them answered for the same index. */
   readonly digests: { readonly equal: boolean | null; readonly index: number | null };
   readonly members: readonly MemberView[];
+  readonly agents?: AgentSummary;
   /** None of its members answers, and one of a cluster with the same CA and another id does. */
   readonly otherCluster?: true;
   /** Not there while all is well: how far the log's time is ahead of the clock, and whose clocks are not as most are. */
@@ -227,8 +232,10 @@ async function knownMembers(
   return [...byName.values()].toSorted((a, b) => byNodeName(a.name, b.name));
 }
 
+let collator: Intl.Collator | undefined;
 /** n2 before n10. */
-export const byNodeName = (a: string, b: string): number => a.localeCompare(b, "en", { numeric: true });
+export const byNodeName = (a: string, b: string): number =>
+  (collator ??= new Intl.Collator("en", { numeric: true })).compare(a, b);
 
 async function readRows(
   connection: Connection,
@@ -287,6 +294,7 @@ function drawView(
     quorum: { voters: voters.length, needed, answering, holds: agreed },
     digests: compareDigests(answers),
     ...clocksOf(answers),
+    ...(newest?.agents && { agents: newest.agents.cluster }),
     members: asked.map((one) => {
       const cut = unreached.find(({ node }) => node === one.name);
       const drawn = { ...drawMember(one, index), reach: reachOf(one, agreed, knownHere) };
@@ -343,6 +351,7 @@ function drawMember(asked: Asked, index: number): Omit<MemberView, "reach"> {
     ...(answer === null ? {} : { version: answer.version }),
     ...(answer?.release === undefined ? {} : { release: answer.release }),
     ...(answer?.certificate === undefined ? {} : { certificate: answer.certificate }),
+    ...(answer?.agents && { agentSessions: answer.agents.sessions, agentFault: answer.agents.fault }),
     ...(asked.host === undefined ? {} : { host: asked.host }),
     ...(typeof pid === "number" ? { pid } : {}),
     ...(typeof dataDir === "string" ? { dataDir } : {}),

@@ -17,6 +17,13 @@ export async function findNode(api: Api, name: string): Promise<NodeAnswer | nul
   }
 }
 
+/** What one member has of a node, for commands that work without a quorum. Null when none says. */
+export const peekNode = (api: Api, name: string): Promise<NodeAnswer | null> =>
+  api.call<NodeAnswer>("GET", `${apiPaths.nodes.get(name)}?consistency=stale`, { timeoutMs: 3_000 }).catch((error: unknown) => {
+    if (error instanceof Failure) return null;
+    throw error;
+  });
+
 /** Asks for a change of duty. The request key makes it one request however often the connection breaks. */
 export const askDuty = (api: Api, name: string, verb: "drain" | "undrain" | "shutdown", body: object): Promise<Written> =>
   api.call<Written>("POST", apiPaths.nodes[verb](name), { body, idempotencyKey: randomUUID() });

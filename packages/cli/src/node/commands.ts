@@ -1,15 +1,52 @@
 /** `aether node …`, as data. */
-import type { CommandSpec } from "../shell/command.ts";
-import { allOutputs, detach, nodeArgument, reason, tableAndJson, timeout } from "../shell/flags.ts";
+import type { CommandSpec, Flag } from "../shell/command.ts";
+import { allOutputs, detach, nodeArgument, profileFlags, reason, tableAndJson, timeout } from "../shell/flags.ts";
 import { stale } from "../shell/stale.ts";
+
+const filters: readonly Flag[] = [
+  { name: "class", kind: "text", placeholder: "CLASS", about: "only agents of this class" },
+  { name: "pool", kind: "text", placeholder: "POOL", about: "only agents of this pool" },
+  {
+    name: "label",
+    short: "l",
+    kind: "text",
+    placeholder: "KEY[=VALUE]",
+    many: true,
+    about: "only agents with this label; may be repeated",
+  },
+  {
+    name: "contact",
+    kind: "text",
+    placeholder: "CONTACT",
+    about: "only reachable, suspected, lost or unknown ones",
+    completion: ["unknown", "reachable", "suspected", "lost"],
+  },
+];
+const watch = (about: string): Flag => ({ name: "watch", short: "w", kind: "switch", about });
+const sortKeys = ["name", "cpu", "memory", "disk", "load", "pressure", "temperature", "wear"];
 
 export const nodeCommands: readonly CommandSpec[] = [
   {
     path: ["node", "list"],
     summary: "Show the nodes, their duty and contact",
-    examples: [{ line: "aether node list -o wide", about: "with the version and index of each row" }],
+    examples: [
+      { line: "aether node list -o wide", about: "with versions and labels" },
+      { line: "aether node list --role agent --watch", about: "see boxes join and fall silent" },
+      { line: "aether node list --label rack=r7 --contact lost", about: "" },
+    ],
     args: [],
-    flags: [stale],
+    flags: [
+      {
+        name: "role",
+        kind: "text",
+        placeholder: "ROLE",
+        about: "member, agent or all (all)",
+        completion: ["all", "member", "agent"],
+      },
+      ...filters,
+      watch("follow changes until Ctrl-C; in a pipe, one line for each"),
+      stale,
+    ],
     outputs: allOutputs,
     load: () => import("./list.ts"),
   },
@@ -21,6 +58,48 @@ export const nodeCommands: readonly CommandSpec[] = [
     flags: [],
     outputs: tableAndJson,
     load: () => import("./show.ts"),
+  },
+  {
+    path: ["node", "top"],
+    summary: "Show the load, memory, disks and temperatures that agents measure",
+    examples: [
+      { line: "aether node top --watch", about: "the busiest first" },
+      { line: "aether node top --sort disk --pool batch", about: "the fullest first" },
+      { line: "aether node top n2", about: "every sensor of one node" },
+    ],
+    args: [{ ...nodeArgument, optional: true }],
+    flags: [
+      { name: "sort", kind: "text", placeholder: "KEY", about: `${sortKeys.join(", ")} (cpu)`, completion: sortKeys },
+      ...filters,
+      watch("refresh every 5 s, until Ctrl-C"),
+    ],
+    outputs: allOutputs,
+    load: () => import("./top.ts"),
+  },
+  {
+    path: ["node", "label"],
+    summary: "Change an agent's labels, class, pool or limits",
+    examples: [
+      { line: "aether node label box1 rack=r7 spare-", about: "set one label, remove another" },
+      { line: "aether node label box1 --pool batch --max-memory 16GiB", about: "" },
+    ],
+    args: [
+      nodeArgument,
+      { name: "labels", about: "any number of KEY=VALUE to set, and KEY- to remove", optional: true, many: true },
+    ],
+    flags: [...profileFlags, { name: "clear-limits", kind: "switch", about: "remove the limits that it has" }],
+    outputs: tableAndJson,
+    load: () => import("./label.ts"),
+  },
+  {
+    path: ["node", "revoke"],
+    summary: "Refuse an agent's key from now on",
+    about: "It cannot be undone: the box has to join again with a new token. A member of\nthe same name is not affected.",
+    examples: [{ line: "aether node revoke box1 --reason stolen", about: "" }],
+    args: [nodeArgument],
+    flags: [reason],
+    outputs: tableAndJson,
+    load: () => import("./revoke.ts"),
   },
   {
     path: ["node", "drain"],
@@ -69,19 +148,39 @@ export const nodeCommands: readonly CommandSpec[] = [
     summary: "Show the logs of the daemons",
     about:
       "Fetches the newest lines from each daemon. For a local daemon that does not\n" +
-      "answer, it reads the log file. Without NODE it merges the logs of all nodes by\n" +
+      "answer, it reads the log file. Without NODE it merges the logs of all members by\n" +
       "time.",
     examples: [
       { line: "aether node logs n2", about: "the newest hundred lines" },
-      { line: "aether node logs --follow", about: "of all nodes, as they are written" },
+      { line: "aether node logs --follow", about: "of all members, as they are written" },
       { line: "aether node logs n2 --lines 2000", about: "all that a daemon keeps" },
     ],
     args: [{ ...nodeArgument, optional: true }],
     flags: [
       { name: "follow", short: "f", kind: "switch", about: "print new lines as they are written, until Ctrl-C" },
       { name: "lines", short: "n", kind: "integer", placeholder: "N", about: "maximum lines for each node, 1 to 2000 (100)" },
+      { name: "agent", kind: "switch", about: "the agent's log, of a node that is a member too" },
     ],
     outputs: tableAndJson,
     load: () => import("./logs.ts"),
   },
 ];
+
+export const abandonCommand: CommandSpec = {
+  path: ["agent", "abandon"],
+  summary: "Stop waiting for agents that have not reported since a recovery",
+  about:
+    "After a recovery, or a bootstrap from a backup, no agent starts or stops anything\n" +
+    "until all have reported. This lists the missing ones and asks before it goes on.",
+  examples: [
+    { line: "aether agent abandon --dry-run", about: "who is missing?" },
+    { line: "aether agent abandon", about: "go on without them" },
+  ],
+  args: [],
+  flags: [
+    { name: "dry-run", kind: "switch", about: "only list them" },
+    { name: "yes", short: "y", kind: "switch", about: "do not ask" },
+  ],
+  outputs: tableAndJson,
+  load: () => import("./abandon.ts"),
+};

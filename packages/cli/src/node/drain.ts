@@ -4,7 +4,7 @@ import type { Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { follow } from "../shell/progress.ts";
 import { printResult } from "../shell/result.ts";
-import type { Api } from "../context/api.ts";
+import type { Api, NodeAnswer } from "../context/api.ts";
 import { askDuty, followNode } from "../members/row.ts";
 import { nodeNamed } from "../members/node-name.ts";
 
@@ -46,6 +46,7 @@ export async function drain(api: Api, name: string, wish: DrainWish): Promise<st
   const wait = { api, name, what: `${name} is drained`, withinMs: wish.withinMs, say: wish.say };
   return followNode(wait, (node) => {
     if (node === null) throw new Failure(exit.notFound, `${name} is gone`, `aether history node/${name}`);
+    if (node.duty === "draining") refuseSilentAgent(node);
     if (node.duty === "decommissioned" || node.duty === "draining") {
       return node.duty === "draining" ? { waiting: `${name} is draining` } : { ready: node.duty };
     }
@@ -55,4 +56,18 @@ export async function drain(api: Api, name: string, wish: DrainWish): Promise<st
       `aether history node/${name}`,
     );
   });
+}
+
+/** Only the agent can say that nothing runs on it any more. */
+function refuseSilentAgent({ name, member, agent }: NodeAnswer): void {
+  if (agent === undefined || (member !== 0 && (agent.revoked || (agent.running ?? 0) === 0))) return;
+  if (agent.revoked)
+    throw new Failure(exit.rejected, `${name} was revoked during its drain`, `to remove it: aether node shutdown ${name}`);
+  if (agent.contact !== "lost") return;
+  const remove = member === 0 ? `aether node shutdown ${name} --force --reason gone` : `aether node revoke ${name}`;
+  throw new Failure(
+    exit.notReady,
+    `the agent of ${name} is lost, and the drain cannot complete until it returns`,
+    `if it is gone for good: ${remove}`,
+  );
 }

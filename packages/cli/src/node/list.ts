@@ -1,38 +1,73 @@
-import { apiPaths } from "@aether/core/api/client-paths";
-import { dutyWord } from "@aether/core/node/transitions";
-import type { NodesAnswer } from "../context/api.ts";
+import type { NodeAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import { byNodeName } from "../members/members.ts";
-import type { Run } from "../shell/command.ts";
+import type { Invocation, Run } from "../shell/command.ts";
+import { counted } from "../shell/counted.ts";
 import { exit } from "../shell/failure.ts";
-import { printable } from "../shell/printable.ts";
-import { consistencyOf } from "../shell/stale.ts";
+import { momentText } from "../shell/moment.ts";
+import { clearScreen, rowsOnScreen } from "../shell/screen.ts";
+import type { Shell } from "../shell/shell.ts";
 import { renderTable } from "../shell/table.ts";
+import { contactText, dutyText, nodeColumns } from "./columns.ts";
+import { filterOf, readNodes } from "./roster.ts";
+import { NodeWatch, type NodeChange } from "./watch.ts";
 
 /** `aether node list`: the rows, as a quorum confirms them. */
 export const run: Run = async (call, shell) => {
+  const filter = filterOf(call, call.text("role") ?? "all");
   const connection = await connect(call, shell);
-  const answer = await connection.api.call<NodesAnswer>("GET", `${apiPaths.nodes.list}?${consistencyOf(call)}`);
-  connection.close();
-  if (call.output === "json") {
-    shell.out(`${JSON.stringify(answer)}\n`);
+  try {
+    if (call.switched("watch")) await watch(new NodeWatch(connection.api, filter, call.switched("stale")), call, shell);
+    else {
+      const answer = await readNodes(connection.api, filter, call.switched("stale"));
+      shell.out(call.output === "json" ? `${JSON.stringify(answer)}\n` : table(answer.nodes.toSorted(membersFirst), call, shell));
+    }
     return exit.done;
+  } finally {
+    connection.close();
   }
-  const table = renderTable(
-    [
-      { title: "NODE", cell: (node) => node.name },
-      { title: "ID", cell: (node) => String(node.member), right: true, spare: 1 },
-      { title: "DUTY", cell: (node) => (node.left ? `${dutyWord(node.duty)} (left)` : dutyWord(node.duty)) },
-      { title: "CONTACT", cell: (node) => (node.left ? "-" : node.contact) },
-      { title: "ADDRESS", cell: (node) => node.address ?? "-" },
-      { title: "REASON", cell: (node) => printable(node.reason), long: "cut" },
-      { title: "VERSION", cell: (node) => String(node.version), right: true, wide: true },
-      { title: "INDEX", cell: (node) => String(node.index), right: true, wide: true },
-    ],
-    answer.nodes.toSorted((a, b) => byNodeName(a.name, b.name)),
-    call.output === "wide",
-    shell.columns,
-  );
-  shell.out(table);
-  return exit.done;
 };
+
+const membersFirst = (a: NodeAnswer, b: NodeAnswer): number =>
+  Number(a.member === 0) - Number(b.member === 0) || byNodeName(a.name, b.name);
+
+const table = (nodes: readonly NodeAnswer[], call: Invocation, shell: Shell): string =>
+  renderTable(nodeColumns, nodes, call.output === "wide", shell.columns);
+
+/** Until Ctrl-C. */
+async function watch(list: NodeWatch, call: Invocation, shell: Shell): Promise<void> {
+  const lineOf = changeLines(call.output === "wide");
+  for await (const changes of list.changes((text) => shell.err(`note: ${text}\n`))) {
+    if (call.output === "json") shell.out(changes.map((change) => `${JSON.stringify(change)}\n`).join(""));
+    else if (shell.outIsTerminal) shell.out(clearScreen + screenOf([...list.nodes.values()], call, shell));
+    else shell.out(changes.toSorted(membersFirst).map(lineOf).join(""));
+    await shell.drained();
+  }
+}
+
+const isWell = (node: NodeAnswer): boolean => dutyText(node) === "on-duty" && contactText(node) === "reachable";
+
+/** When not all fit, those that need attention come first. */
+function screenOf(nodes: readonly NodeAnswer[], call: Invocation, shell: Shell): string {
+  const [sorted, room] = [nodes.toSorted(membersFirst), rowsOnScreen(shell)];
+  const well = sorted.filter(isWell);
+  const shown = nodes.length <= room ? sorted : [...sorted.filter((node) => !isWell(node)), ...well].slice(0, room);
+  const hidden = nodes.length <= room ? "" : `; ${nodes.length - room} not shown`;
+  return `${table(shown, call, shell)}${counted(nodes.length, "node")}, ${well.length} on duty and reachable${hidden}\n`;
+}
+
+/** A change that no column shows gets no line. */
+function changeLines(wide: boolean): (node: NodeChange) => string {
+  const columns = nodeColumns.filter((column) => wide || column.wide !== true);
+  const printed = new Map<string, string>();
+  return (node) => {
+    const text = columns
+      .map(({ cell }) => cell(node))
+      .join("  ")
+      .trimEnd();
+    if (node.change === "changed" && printed.get(node.name) === text) return "";
+    if (node.change === "removed") printed.delete(node.name);
+    else printed.set(node.name, text);
+    return `${momentText(Date.now())}  ${node.change.padEnd(7)}  ${text}\n`;
+  };
+}

@@ -8,9 +8,11 @@ import { viewCluster, type MemberView } from "../members/members.ts";
 import { connect, type Connection } from "../context/connection.ts";
 import { NoAccess } from "../context/https-api.ts";
 import type { Run } from "../shell/command.ts";
-import { exit, Failure } from "../shell/failure.ts";
+import { exit, Failure, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 import { sameNode } from "../members/node-name.ts";
+import { peekNode } from "../members/row.ts";
+import { indexOfLine, showAgentLog } from "./agent-logs.ts";
 
 const linesByDefault = 100;
 const againMs = 2_000;
@@ -23,11 +25,21 @@ export const run: Run = async (call, shell) => {
     const given = call.args["node"];
     const { members } = await viewCluster(connection, shell.home);
     const chosen = given === undefined ? members : members.filter(({ name }) => name === sameNode(given, members));
+    const limit = call.integer("lines") ?? linesByDefault;
+    if (given !== undefined) {
+      // An agent may be called node-3, which is also a spelling of the member n3.
+      const isAgent = chosen[0]?.name !== given && (await peekNode(connection.api, given))?.member === 0;
+      const name = isAgent ? given : (chosen[0]?.name ?? given);
+      if (isAgent || call.switched("agent")) return await showAgentLog(connection.api, name, limit, call, shell);
+    } else if (call.switched("agent")) throw usage("--agent needs NODE", "aether node list --role agent");
     if (chosen.length === 0) {
       const known = members.map(({ name }) => name).join(", ");
-      throw new Failure(exit.notFound, `there is no node ${given ?? ""}`.trimEnd(), `there are: ${known}`);
+      throw new Failure(
+        exit.notFound,
+        `there is no node ${given ?? ""}`.trimEnd(),
+        `there are: ${known}; for agents: aether node list`,
+      );
     }
-    const limit = call.integer("lines") ?? linesByDefault;
     const heard = await Promise.all(chosen.map((member) => newest(connection, member, limit, shell)));
     const print = ({ index, line }: LogLine): void =>
       shell.out(call.output === "json" ? `${JSON.stringify({ index, line })}\n` : `${line}\n`);
@@ -119,7 +131,7 @@ export async function endOfFile(path: string, limit: number): Promise<readonly L
     await file.read(buffer, 0, buffer.length, size - buffer.length);
     const lines = buffer.toString("utf8").split("\n").filter(Boolean);
     const whole = size > buffer.length ? lines.slice(1) : lines;
-    return whole.slice(-limit).map((line) => ({ index: (Date.parse(line.split(" ", 1)[0] ?? "") || 0) * 1_000, line }));
+    return whole.slice(-limit).map((line) => ({ index: indexOfLine(line), line }));
   } finally {
     await file.close();
   }

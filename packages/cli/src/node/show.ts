@@ -1,41 +1,79 @@
 import { apiPaths } from "@aether/core/api/client-paths";
 import { dutyWord } from "@aether/core/node/transitions";
-import type { HistoryAnswer } from "../context/api.ts";
+import type { Api, EntryAnswer, HistoryAnswer, NodeAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import { renderEntry } from "../log/render.ts";
+import { nodeNamed } from "../members/node-name.ts";
+import { readNode } from "../members/row.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
-import { readNode } from "../members/row.ts";
-import { nodeNamed } from "../members/node-name.ts";
+import { printable } from "../shell/printable.ts";
+import { contactText, dutyText } from "./columns.ts";
+import { labelsText, limitsText } from "./profile.ts";
+import { withRoles } from "./roster.ts";
 
 const eventsShown = 10;
+const entriesMax = 1_000;
 
 /** `aether node show NODE`. */
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const name = await nodeNamed(connection.api, call.arg("node"));
-  const node = await readNode(connection.api, name);
-  const history = await connection.api.call<HistoryAnswer>("GET", `${apiPaths.log.history("node", name)}?limit=1000`);
+  const node = withRoles(await readNode(connection.api, name));
+  const histories = node.roles.map(async (role) => {
+    const noun = role === "member" ? "node" : role;
+    return (await newestEntries(connection.api, noun, name)).map((entry) => ({ entry, thing: `${noun}/${name}` }));
+  });
+  const history = (await Promise.all(histories)).flat().toSorted((a, b) => a.entry.index - b.entry.index);
   connection.close();
   if (call.output === "json") {
-    shell.out(`${JSON.stringify({ ...node, entries: history.entries })}\n`);
+    shell.out(`${JSON.stringify({ ...node, entries: history.map(({ entry }) => entry) })}\n`);
     return exit.done;
   }
-  const facts = [
-    ["node", node.name],
-    ["member", String(node.member)],
-    ["address", node.address ?? "-"],
-    ["duty", node.left ? `${dutyWord(node.duty)} (left)` : dutyWord(node.duty)],
-    ["contact", node.contact],
-    ["reason", node.reason === "" ? "-" : node.reason],
-    ["version", `${node.version}, of index ${node.index}`],
-  ] as const;
-  shell.out(facts.map(([key, value]) => `${key.padEnd(10)}${value}\n`).join(""));
-  shell.out(
-    `\n${history.entries
-      .slice(-eventsShown)
-      .map((entry) => renderEntry(entry, shell.paint, `node/${name}`))
-      .join("")}`,
-  );
+  for (const [key, value] of Object.entries(factsOf(node))) if (value !== "") shell.out(`${key.padEnd(10)}${printable(value)}\n`);
+  shell.out("\n");
+  for (const { entry, thing } of history.slice(-eventsShown)) shell.out(renderEntry(entry, shell.paint, thing));
   return exit.done;
 };
+
+async function newestEntries(api: Api, noun: string, name: string): Promise<readonly EntryAnswer[]> {
+  for (let newest: readonly EntryAnswer[] = []; ;) {
+    const path = `${apiPaths.log.history(noun, name)}?limit=${entriesMax}&from=${(newest.at(-1)?.index ?? 0) + 1}`;
+    const { entries } = await api.call<HistoryAnswer>("GET", path);
+    newest = [...newest, ...entries].slice(-entriesMax);
+    if (entries.length < entriesMax) return newest;
+  }
+}
+
+/** An empty value has no line. */
+const factsOf = (node: NodeAnswer): Record<string, string> => ({
+  node: node.name,
+  roles: node.roles.join(", "),
+  member: node.member === 0 ? "" : String(node.member),
+  address: node.address ?? "-",
+  duty: dutyText(node),
+  contact: contactText(node),
+  reason: node.reason === "" ? "-" : node.reason,
+  ...(node.agent && agentFacts(node.agent, node.duty)),
+  version: `${node.version}, of index ${node.index}`,
+});
+
+function agentFacts(agent: NonNullable<NodeAnswer["agent"]>, duty: NodeAnswer["duty"]): Record<string, string> {
+  const silent = agent.joined ? "has not reported" : "has not joined";
+  const about = [
+    agent.version === null ? silent : `release ${agent.version}, feature level ${agent.level}`,
+    agent.duty === duty ? [] : dutyWord(agent.duty),
+    agent.managed ? "made by the cluster's provider" : [],
+  ];
+  return {
+    agent: about.flat().join(", "),
+    token: agent.token ?? "",
+    class: agent.class,
+    pool: agent.pool,
+    labels: labelsText(agent.labels),
+    limits: limitsText(agent.limits),
+    running: String(agent.running ?? ""),
+    strays: agent.strays.join(", "),
+    refused: agent.refused.length === 0 ? "" : `${agent.refused.join(", ")}: upgrade the agent`,
+  };
+}

@@ -1,11 +1,12 @@
 import { seconds } from "effect/Duration";
 import { clusterLabels } from "@aether/cloud/labels";
+import { apiPaths } from "@aether/core/api/client-paths";
 import { readJournal, writeJournal, type Journal } from "../home/journal.ts";
 import { contextFor } from "../provision/identity.ts";
 import { caFile } from "../identity/pki.ts";
 import { localProvider, withClusterLock } from "../provider/local-cluster.ts";
 import { provider } from "../provider/provider-call.ts";
-import type { Api, Written } from "../context/api.ts";
+import type { Api, HistoryAnswer, NodeAnswer, Written } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import { saveContext } from "../context/contexts.ts";
 import { clusterFolder, type ClusterFolder } from "../home/home.ts";
@@ -36,11 +37,14 @@ export const run: Run = async (call, shell) => {
     printResult(call, shell, { name, duty: "shutting-down", left: false }, `${name} is shutting down`);
     return exit.done;
   }
-  await untilLeft(connection.api, name, wish);
+  const node = await untilLeft(connection.api, name, wish);
+  const isOwnBox = node?.member === 0 && node.agent?.managed === false;
+  const confirmed = isOwnBox ? await hasConfirmed(connection.api, node) : undefined;
   connection.close();
-  await releaseLocal(shell, connection.context.cluster.name, name, wish.say);
+  if (!isOwnBox) await releaseLocal(shell, connection.context.cluster.name, name, wish.say);
   progress.end();
-  printResult(call, shell, { name, duty: "shutting-down", left: true }, `${name} has left the cluster and its process has ended`);
+  const how = confirmed === false ? "without confirming it: its agent and its work may still run" : "and its process has ended";
+  printResult(call, shell, { name, duty: "shutting-down", left: true, confirmed }, `${name} has left the cluster ${how}`);
   return exit.done;
 };
 
@@ -86,11 +90,19 @@ export async function shutDown(api: Api, name: string, wish: ShutdownWish): Prom
   await untilLeft(api, name, wish);
 }
 
-async function untilLeft(api: Api, name: string, wish: Pick<ShutdownWish, "withinMs" | "say">): Promise<void> {
-  const wait = { api, name, what: `${name} has left the membership`, withinMs: wish.withinMs, say: wish.say };
-  await followNode(wait, (node) =>
-    node === null || node.left ? { ready: null } : { waiting: `${name} is leaving the membership` },
+function untilLeft(api: Api, name: string, wish: Pick<ShutdownWish, "withinMs" | "say">): Promise<NodeAnswer | null> {
+  const wait = { api, name, what: `${name} has left the cluster`, withinMs: wish.withinMs, say: wish.say };
+  return followNode(wait, (node) =>
+    node === null || node.left
+      ? { ready: node }
+      : { waiting: `${name} is ${node.member === 0 ? "stopping its work" : "leaving the membership"}` },
   );
+}
+
+/** Whether an agent that has left said itself that nothing runs on it. */
+async function hasConfirmed(api: Api, { name, index }: NodeAnswer): Promise<boolean> {
+  const { entries } = await api.call<HistoryAnswer>("GET", `${apiPaths.log.history("agent", name)}?from=${index}&limit=1`);
+  return entries.some(({ events }) => events.some((event) => "confirmed" in event && event.confirmed === true));
 }
 
 /** What this computer keeps of a node that has left; nothing where the cluster is not managed from here. */

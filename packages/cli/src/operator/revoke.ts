@@ -1,16 +1,13 @@
 import { randomUUID } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import { apiPaths } from "@aether/core/api/client-paths";
-import { viewCluster } from "../members/members.ts";
+import { membersBehind } from "../members/behind.ts";
 import type { Written } from "../context/api.ts";
-import { connect, type Connection } from "../context/connection.ts";
+import { connect } from "../context/connection.ts";
 import { checkedName } from "../identity/person.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import { changeOperators } from "./record.ts";
-
-const confirmMs = 3_000;
 
 /** `aether operator revoke NAME`: done when the entry is committed; says which members were not seen to apply it. */
 export const run: Run = async (call, shell) => {
@@ -30,12 +27,3 @@ export const run: Run = async (call, shell) => {
     connection.close();
   }
 };
-
-async function membersBehind(connection: Connection, home: string, index: number): Promise<readonly string[]> {
-  const until = performance.now() + confirmMs;
-  for (;;) {
-    const behind = (await viewCluster(connection, home)).members.filter(({ applied }) => (applied ?? 0) < index);
-    if (behind.length === 0 || performance.now() >= until) return behind.map(({ name }) => name);
-    await sleep(200);
-  }
-}

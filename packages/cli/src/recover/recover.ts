@@ -8,6 +8,7 @@ import type { Journal } from "../home/journal.ts";
 import { contextOf } from "../context/connection.ts";
 import { clusterFolder, clustersFolder, type ClusterFolder } from "../home/home.ts";
 import { ownName } from "../identity/person.ts";
+import { noteInheritedAgents } from "../node/inherited-agents.ts";
 import { disksBeside, findDisk, type FoundDisk, recoverable } from "./found-disk.ts";
 import { goOn, type Recovery } from "./go-on.ts";
 import { localProcesses } from "./local-processes.ts";
@@ -38,6 +39,7 @@ export const run: Run = async (call, shell) => {
     `kept for as long as you want it: ${[retired, ...kept].join(", ")}\n` +
     `next: aether cluster status · aether cluster scale --nodes 3`;
   printResult(call, shell, { ...result, ...entries, retired, kept }, words);
+  await noteInheritedAgents(shell, cluster.name);
   return exit.done;
 };
 

@@ -25,6 +25,8 @@ export interface Argument {
   readonly name: string;
   readonly about: string;
   readonly optional?: boolean;
+  /** The last argument may take all remaining words. */
+  readonly many?: boolean;
   readonly completion?: Completion;
 }
 
@@ -60,7 +62,7 @@ export interface Invocation {
   readonly output: OutputFormat;
   readonly args: Readonly<Record<string, string | undefined>>;
   text(flag: string): string | undefined;
-  /** All values of a flag that may be given many times, in their order. */
+  /** All values of a flag or argument that may be given many times, in their order. */
   texts(flag: string): readonly string[];
   integer(flag: string): number | undefined;
   /** Milliseconds. */

@@ -21,6 +21,8 @@ export function parseCommandLine(words: readonly string[], commands: readonly Co
   }
   const { values, loose } = readFlags(rest, command);
   if (values.get("help") === true) return { kind: "help", path };
+  const last = command.args.at(-1);
+  if (last?.many === true) values.set(last.name, loose.slice(command.args.length - 1));
   return { kind: "run", call: makeInvocation(command, values, readArgs(command, loose)) };
 }
 
@@ -204,7 +206,7 @@ function readArgs(command: CommandSpec, loose: readonly string[]): Record<string
     }
   }
   const extra = loose[command.args.length];
-  if (extra !== undefined) {
+  if (extra !== undefined && command.args.at(-1)?.many !== true) {
     const takes =
       command.args.length === 0 ? "no argument" : command.args.map((argument) => argument.name.toUpperCase()).join(" ");
     throw usage(`${line} takes ${takes}: what is ${JSON.stringify(extra)} for?`, `see: ${line} --help`);
@@ -217,7 +219,7 @@ function makeInvocation(command: CommandSpec, values: ReadonlyMap<string, Value>
   if (!command.outputs.includes(output)) {
     throw usage(`aether ${command.path.join(" ")} has no output ${output}`, `it has: ${command.outputs.join(", ")}`);
   }
-  const declared = [...command.flags, ...globalFlags];
+  const declared = [...command.flags, ...globalFlags, ...command.args.filter(({ many }) => many === true)];
   const value = (name: string): Value | undefined => {
     if (!declared.some((flag) => flag.name === name)) throw new Error(`${command.path.join(" ")} declares no flag ${name}`);
     return values.get(name);

@@ -21,6 +21,8 @@ export interface Shell {
   readonly errIsTerminal: boolean;
   readonly inIsTerminal: boolean;
   readonly columns: number;
+  /** The height of the terminal now, where it is known. */
+  readonly rows?: () => number | undefined;
   readonly paint: Paint;
   /** For what goes to err. */
   readonly paintErr: Paint;
@@ -88,6 +90,7 @@ export function processShell(noColor: boolean): Shell {
     errIsTerminal,
     inIsTerminal,
     columns: columnsOf(stdout.columns, env["COLUMNS"]),
+    rows: () => (stdout.rows > 0 ? stdout.rows : undefined),
     paint: painter(wantsColor && outIsTerminal),
     paintErr: painter(wantsColor && errIsTerminal),
     home,

@@ -39,7 +39,7 @@ export function renderTable<Row>(
     .filter((column) => wide || column.wide !== true)
     .map((column): Shown<Row> => {
       const cells = [column.title, ...rows.map((row) => column.cell(row))].map((text) => text.split("\n"));
-      return { column, cells, width: Math.max(...cells.flat().map(width)) };
+      return { column, cells, width: cells.flat().reduce((most, text) => Math.max(most, width(text)), 0) };
     });
   const { shown, gap } = wide ? { shown: all, gap: gaps.usual } : fit(all, room);
   return [...rows.keys(), rows.length].flatMap((at) => linesOf(shown, at, gap)).join("");

@@ -1,7 +1,7 @@
 /** What happens to agent tokens. */
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
-import { between, hex, Index, NodeName } from "../kernel/fields.ts";
+import { between, hex, NodeName, Timestamp } from "../kernel/fields.ts";
 import { Profile } from "./profile.ts";
 
 const first = { v: 1, level: 3 } as const;
@@ -13,7 +13,7 @@ export const Uses = between(1, 100_000);
 export const AgentTokenCreated = defineEvent({
   ...first,
   type: "AgentTokenCreated",
-  fields: { hash: Sha256, name: Schema.NullOr(NodeName), profile: Profile, uses: Uses, expires: Index },
+  fields: { hash: Sha256, name: Schema.NullOr(NodeName), profile: Profile, uses: Uses, expires: Timestamp },
 });
 export const AgentTokenUsed = defineEvent({ ...first, type: "AgentTokenUsed", fields: { node: NodeName } });
 export const AgentTokenRevoked = defineEvent({ ...first, type: "AgentTokenRevoked", fields: {} });

@@ -15,6 +15,7 @@ export const contactsMax = 500;
 export const labelFields = {
   ...profileChange,
   remove: Schema.optional(Schema.Array(LabelKey).check(Schema.isMaxLength(labelsMax))),
+  clearLimits: Schema.optional(Schema.Boolean),
 };
 
 /** `count` is of those that the provider makes. Answer `{count, expected, surplus}`: names to bring up, and to shut down. */

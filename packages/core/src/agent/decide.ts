@@ -32,7 +32,7 @@ export const agentRules = [
     withRow((row, command) => {
       const { id, remove = [] } = command;
       if (row.key === null) return reject("not_ready", `node ${id} has not joined yet`, "label it when it has");
-      const changed = changedProfile(row.profile, command);
+      const changed = changedProfile(command.clearLimits === true ? { ...row.profile, limits: {} } : row.profile, command);
       const labels = Object.entries(changed.labels).filter(([key]) => !remove.includes(key));
       if (labels.length > labelsMax) return reject("too_large", `a node has at most ${labelsMax} labels`, "remove some first");
       const profile = { ...changed, labels: Object.fromEntries(labels) };

@@ -73,6 +73,8 @@ export const apiPaths = {
   agents: {
     label: (name: string) => `/v1/nodes/${encode(name)}/label`,
     revoke: (name: string) => `/v1/nodes/${encode(name)}/revoke`,
+    log: (name: string) => `/v1/nodes/${encode(name)}/log`,
+    telemetry: "/v1/telemetry",
   },
   agentPeers: {
     heard: "/v1/peer/agents/heard",

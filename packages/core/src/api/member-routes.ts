@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { Count, named, pageOfLog, RestartAnswer, TrueOrFalse } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
+import { AgentSummary } from "../roster/summary.ts";
 import { MemberRelease } from "../upgrade/release.ts";
 import { logLinesMax } from "./log-limit.ts";
 
@@ -54,6 +55,8 @@ export const MemberAnswer = named(
     unreached: Schema.optional(
       Schema.Array(Schema.Struct({ node: Schema.String, member: Count, address: Schema.String, why: Schema.String })),
     ),
+    /** While it takes part. `sessions` are its own; `fault` says why its port for agents is closed. */
+    agents: Schema.optional(Schema.Struct({ cluster: AgentSummary, sessions: Count, fault: Schema.NullOr(Schema.String) })),
     index: Count,
   }),
 );

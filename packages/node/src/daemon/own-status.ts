@@ -1,5 +1,6 @@
 /** What this node says of itself: to its peers in their rounds, and to anyone who asks for /v1/member. */
 import { aheadLeastMs } from "@aether/core/cluster/times-ahead";
+import { summariseAgents } from "@aether/core/roster/summary";
 import type { EventStore } from "@aether/store/types";
 import { composeStatus, levelOf, watermarksNow } from "../member/compose-status.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
@@ -56,6 +57,12 @@ function unreachedBy(d: Aetherd, store: EventStore | null) {
   });
 }
 
+function agentsOf({ phase }: Aetherd) {
+  if (phase.p !== "running") return {};
+  const { member, agents } = phase.services;
+  return { agents: { cluster: summariseAgents(member.store.world), sessions: agents.hub.sessions, fault: agents.fault } };
+}
+
 /** GET /v1/member: never waits for anybody. `role` is the phase while there is no member that takes part. */
 export function memberAnswer(d: Aetherd) {
   const { cluster, node } = d.configuration;
@@ -86,6 +93,7 @@ export function memberAnswer(d: Aetherd) {
     usage: processUsage(),
     certificate: { until: d.tls.until, fault: d.tls.fault },
     unreached: unreachedBy(d, store),
+    ...agentsOf(d),
     index: store?.applied ?? 0,
   };
 }

@@ -3,16 +3,19 @@ import { settings } from "@aether/core/setting/state";
 import { readdirSync } from "node:fs";
 import { backups } from "@aether/core/backup-job/state";
 import { allMembers } from "@aether/core/node/state";
+import { contacts } from "@aether/core/node/transitions";
+import { summariseAgents } from "@aether/core/roster/summary";
 import type { NodeFile } from "@aether/core/config/node-file";
 import type { EventStore } from "@aether/store/types";
 import { clusterRow } from "../member/rows.ts";
 import { version } from "../process/version.ts";
 import type { RunningMember } from "../member/member.ts";
+import type { AgentService } from "../sessions/service.ts";
 import type { Labels, Metric } from "./text-format.ts";
 
 export interface MetricSources {
   readonly phase:
-    | { readonly p: "running"; readonly services: { readonly member: RunningMember } }
+    | { readonly p: "running"; readonly services: { readonly member: RunningMember; readonly agents: AgentService } }
     | { readonly p: "opening" | "waiting" | "vouching" | "ended" };
   readonly configuration: Pick<NodeFile, "cluster" | "node">;
   readonly tls: { readonly until: number };
@@ -44,6 +47,7 @@ export function memberMetrics(d: MetricSources): readonly Metric[] {
     counter("aether_event_loop_stalls_total", "Times that this daemon did nothing for longer than 0.2 s.", d.stalls.count),
     counter("aether_event_loop_stalled_seconds_total", "Seconds spent in such stalls.", d.stalls.ms / 1_000),
     ...(running === null ? [] : [...raftMetrics(running), ...storeMetrics(running.store), ...clusterMetrics(running.store)]),
+    ...(phase.p === "running" ? agentMetrics(phase.services.member.store, phase.services.agents) : []),
   ];
 }
 
@@ -109,7 +113,7 @@ function clusterMetrics({ world }: EventStore): readonly Metric[] {
     {
       name: "aether_nodes",
       type: "gauge",
-      help: "Nodes by duty and by what the leader hears of them.",
+      help: "Members by duty and by what the leader hears of them.",
       samples: [...nodes.values()],
     },
     counter(
@@ -124,5 +128,18 @@ function clusterMetrics({ world }: EventStore): readonly Metric[] {
       "1 while the newest backup has failed.",
       backup === undefined ? null : backup.failed === null ? 0 : 1,
     ),
+  ];
+}
+
+function agentMetrics({ world }: EventStore, { hub, fault }: AgentService): readonly Metric[] {
+  const summary = summariseAgents(world);
+  const samples = contacts.map((contact) => ({ labels: { contact }, value: summary[contact] }));
+  return [
+    { name: "aether_agents", type: "gauge", help: "Agents by what the leader hears of them.", samples },
+    gauge("aether_agents_expected", "Agents that the provider is to make.", summary.expected),
+    gauge("aether_agents_revoked", "Revoked agents that are still listed.", summary.revoked),
+    gauge("aether_agents_unreported", "Agents that the cluster waits for after a recovery.", summary.unreported),
+    gauge("aether_agent_sessions", "Agents that this member serves.", hub.sessions),
+    gauge("aether_agent_port_failing", "1 while this member cannot open its port for agents.", fault === null ? 0 : 1),
   ];
 }

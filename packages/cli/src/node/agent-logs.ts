@@ -1,0 +1,45 @@
+/** `aether node logs NODE` for an agent: any member asks it over its session. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { AgentLog } from "@aether/core/agent/routes";
+import { apiPaths } from "@aether/core/api/client-paths";
+import type { Api } from "../context/api.ts";
+import type { Invocation } from "../shell/command.ts";
+import { exit, Failure } from "../shell/failure.ts";
+import { printable } from "../shell/printable.ts";
+import { printResult } from "../shell/result.ts";
+import type { Shell } from "../shell/shell.ts";
+import { isOutage } from "./watch.ts";
+
+const everyMs = 1_000;
+const linesWhileFollowing = 1_000;
+
+/** For a line that comes without its index: the microseconds of the time that it begins with. */
+export const indexOfLine = (line: string): number => (Date.parse(line.split(" ", 1)[0] ?? "") || 0) * 1_000;
+
+export async function showAgentLog(api: Api, name: string, limit: number, call: Invocation, shell: Shell): Promise<number> {
+  const print = async (query: string): Promise<number> => {
+    const { lines, next, fault } = await api.call<AgentLog>("GET", `${apiPaths.agents.log(name)}?${query}`);
+    if (fault !== undefined)
+      throw new Failure(
+        exit.notReady,
+        `no log from the agent of ${name}: ${printable(fault)}`,
+        "on its box: aether agent status",
+      );
+    for (const line of lines) printResult(call, shell, { index: indexOfLine(line), line }, printable(line));
+    await shell.drained();
+    return next;
+  };
+  let after = await print(`lines=${limit}`);
+  for (let isSilent = false; call.switched("follow");) {
+    await sleep(everyMs);
+    try {
+      after = await print(`lines=${linesWhileFollowing}&after=${after}`);
+      isSilent = false;
+    } catch (error) {
+      if (!isOutage(error)) throw error;
+      if (!isSilent) shell.err(`${error.message}; still trying\n`);
+      isSilent = true;
+    }
+  }
+  return exit.done;
+}

@@ -1,0 +1,34 @@
+/** Reads the list of members and agents, also from members of releases that had no agents. */
+import { apiPaths } from "@aether/core/api/client-paths";
+import { isListed, type NodeFilter } from "@aether/core/roster/filter";
+import type { Api, NodeAnswer, NodesAnswer } from "../context/api.ts";
+import { allItems, type ListRoute } from "../context/list-items.ts";
+import type { Invocation } from "../shell/command.ts";
+
+export const nodesRoute: ListRoute<NodeAnswer> = { path: apiPaths.nodes.list, name: "nodes", idOf: ({ name }) => name };
+
+export const withRoles = (node: Omit<NodeAnswer, "roles"> & Partial<NodeAnswer>): NodeAnswer => ({
+  ...node,
+  roles: node.roles ?? ["member"],
+});
+
+export const filterOf = (call: Invocation, role: string): NodeFilter => ({
+  role,
+  class: call.text("class"),
+  pool: call.text("pool"),
+  contact: call.text("contact"),
+  labels: call.texts("label"),
+});
+
+export async function readNodes(api: Api, filter: NodeFilter, stale = false): Promise<NodesAnswer> {
+  const { labels, ...where } = filter;
+  const { index, items } = await allItems(api, nodesRoute, { stale, where: { ...where, label: labels[0] } });
+  return { index, nodes: items.map(withRoles).filter((node) => isListed(node, filter)) };
+}
+
+/** Nodes whose agent has joined and is not revoked. */
+export const readActiveAgents = async (
+  api: Api,
+  filter: NodeFilter = { role: "agent", labels: [] },
+): Promise<readonly NodeAnswer[]> =>
+  (await readNodes(api, filter)).nodes.filter(({ agent }) => agent?.joined === true && !agent.revoked);
