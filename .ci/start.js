@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { install, root, run } from "./install.js";
 
-const file = process.argv[2] ?? "fixtures/clusters/local.toml";
+const file = process.argv[2] ?? "fixtures/clusters/start.toml";
 
 install();
 run("the build", [".ci/build.ts"]);
@@ -10,7 +10,7 @@ run("the bootstrap", ["packages/cli/dist/aether.js", "cluster", "bootstrap", "--
 run("the status", ["packages/cli/dist/aether.js", "cluster", "status"]);
 
 console.log(`
-This is a real cluster: three processes, mutual TLS, a replicated log on disk. To type aether in this terminal:
+This is a real cluster: three nodes, each member and agent, mutual TLS, a replicated log on disk. To type aether in this terminal:
 
   export PATH="${join(root, "node_modules", ".bin")}:$PATH"
 
@@ -22,6 +22,7 @@ What to try next:
   kill -9 $(aether cluster status -o json | node -pe 's=JSON.parse(fs.readFileSync(0));s.members.find(m=>m.name===s.leader).pid')
   aether cluster start                            bring the dead member back
   aether cluster scale --nodes 5                  grow it
+  aether cluster scale --agents 2                 add two nodes that do not vote
   aether node drain n2 && aether node shutdown n2
   aether audit verify                             prove the log
   aether cluster destroy                          end it and remove its data

@@ -20,6 +20,10 @@ export function nodeLabels(cluster: { readonly id: string; readonly name: string
   return { ...clusterLabels(cluster.name), [labelKeys.clusterId]: cluster.id, [labelKeys.node]: node };
 }
 
+/** Carried by the instances of agents. Those of members have no role label. */
+export const agentRole: Labels = { "aether-role": "agent" };
+export const agentLabels: typeof nodeLabels = (cluster, node) => ({ ...nodeLabels(cluster, node), ...agentRole });
+
 /** What selects all instances of a cluster, and nothing that a person made by hand. */
 export function clusterLabels(name: string): Labels {
   return { [labelKeys.managed]: "true", [labelKeys.cluster]: name };

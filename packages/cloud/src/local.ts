@@ -31,6 +31,8 @@ export interface LocalOptions {
   readonly daemon: Daemon;
   /** How long a daemon may take to end after SIGTERM. */
   readonly graceMs: number;
+  /** Its instances are agents that dial these addresses. Their user data is a token, and they have no address. */
+  readonly agentsJoin?: readonly string[];
   /** The cluster's CA. Without one, certificates can be imported and not issued. */
   readonly issuer?: CertificateIssuer;
 }
@@ -80,7 +82,7 @@ async function ensure(options: LocalOptions, spec: InstanceSpec): Promise<{ inst
       const settled = await settle(options, record, reveal(spec.userData));
       return { instance: describe(options, settled.record), created: settled.spawned };
     }
-    if (!(await isPortFree(portOf(spec.address)))) {
+    if (options.agentsJoin === undefined && !(await isPortFree(portOf(spec.address)))) {
       throw fault({ _tag: "Capacity", op: `ensure ${spec.name}`, message: `${spec.address} is in use by something else` });
     }
     const fresh = newRecord(options, spec);
@@ -208,8 +210,10 @@ const asPeer = (instance: Instance): Peer => ({
 function specFault(options: LocalOptions, spec: InstanceSpec): string | null {
   if (spec.key.cluster !== options.cluster) return `this provider serves ${options.cluster}, not ${spec.key.cluster}`;
   if (spec.key.node !== spec.name) return `the key names node ${spec.key.node}, the spec ${spec.name}`;
-  if (!/^127\.0\.0\.1:\d{1,5}$/.test(spec.address)) return `${spec.address}: a local instance listens on 127.0.0.1:<port>`;
-  if (portOf(spec.address) === 0) return `${spec.address}: a port is 1 to 65535`;
+  if (options.agentsJoin === undefined) {
+    if (!/^127\.0\.0\.1:\d{1,5}$/.test(spec.address)) return `${spec.address}: a local instance listens on 127.0.0.1:<port>`;
+    if (portOf(spec.address) === 0) return `${spec.address}: a port is 1 to 65535`;
+  }
   const owner = clusterLabels(options.cluster);
   if (!carries(spec.labels, owner)) return `the labels must contain ${JSON.stringify(owner)}`;
   return labelFault(spec.labels);

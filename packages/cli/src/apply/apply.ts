@@ -22,9 +22,10 @@ import type { Shell } from "../shell/shell.ts";
 import { waitFor } from "../shell/wait.ts";
 import { askMembers, type Applying } from "./applying.ts";
 import { changeText, differencesFrom, differenceTable } from "./difference.ts";
-import { updateJournal, withJournalLock } from "./journal-update.ts";
+import { updateAgents, updateJournal, withJournalLock } from "./journal-update.ts";
 import { stepsTo } from "./steps.ts";
 import { handOutToken } from "./backup-token.ts";
+import { refuseWithoutAgents } from "../provision/agents.ts";
 
 const waitMs = 120_000;
 
@@ -105,6 +106,7 @@ async function apply(a: Applying, call: Invocation): Promise<Applied> {
   if (changes.some(({ change }) => change === "machines")) await tellDoubts(plan, shell);
   if (call.switched("dry-run")) return { changes, index: configurationIndex, restarted: [], away: [], renewed: [], waiting };
   const wanted = changes.filter(({ change }) => change !== "scale");
+  if (wanted.some(({ key }) => key === "local.member_agents")) refuseWithoutAgents(cluster);
   // Both refusals come before the token goes out: members would send it to the old remote.
   if (wanted.length > 0 && cluster.featureLevel < ClusterConfigured.level) {
     const hint = "aether cluster upgrade, then: aether cluster upgrade --finalize";
@@ -127,6 +129,7 @@ async function apply(a: Applying, call: Invocation): Promise<Applied> {
     return { ...(await configure(a, cluster, wanted)), renewed };
   });
   await updateJournal(shell.home, plan, a.secrets);
+  await updateAgents(a);
   return { changes, ...done };
 }
 

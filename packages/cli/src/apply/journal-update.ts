@@ -5,6 +5,8 @@ import { clusterFolder } from "../home/home.ts";
 import { withClusterLock } from "../provider/local-cluster.ts";
 import type { ClusterPlan, KnownSecrets } from "../provision/cluster-plan.ts";
 import { readJournal, writeJournal, type Journal } from "../home/journal.ts";
+import { reconcileLocalAgents } from "../provision/local-agents.ts";
+import type { Applying } from "./applying.ts";
 
 /** On the computer that made the cluster, no other command moves or stops its members meanwhile. */
 export async function withJournalLock<A>(home: string, cluster: string, work: () => Promise<A>): Promise<A> {
@@ -23,6 +25,13 @@ export async function updateJournal(home: string, plan: ClusterPlan, { backupTok
     hosts === undefined ? journal : await (await import("../hosts/inventory-change.ts")).withInventory(home, journal, hosts);
   const next = configured(housed, plan);
   if (JSON.stringify(next) !== JSON.stringify(journal)) await writeJournal(bare.journal, next);
+}
+
+/** After the journal: the members' agents follow `[local] member_agents`. */
+export async function updateAgents({ shell, plan, connection, withinMs, say }: Applying): Promise<void> {
+  const folder = clusterFolder(shell.home, plan.name);
+  const journal = await readJournal(folder.journal);
+  if (journal !== null) await reconcileLocalAgents(connection.context, { journal, folder, withinMs, say });
 }
 
 /** Nodes that exist keep what they were made with: by that they are found again. They have taken the rest from the log. */

@@ -6,6 +6,8 @@ import { existsSync } from "node:fs";
 import { mkdtemp, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { isBoundAgent } from "@aether/core/agent/restore";
+import { agents } from "@aether/core/agent/state";
 import { apiPaths } from "@aether/core/api/client-paths";
 import { canonicalJson } from "@aether/core/kernel/canonical-json";
 import { registry } from "@aether/core/registry";
@@ -218,6 +220,7 @@ async function wantedOf(reader: BackupReader, commit: string): Promise<ReadonlyM
   return reading(async () => {
     const wanted = new Map<string, string>();
     for await (const thing of reader.things(commit)) {
+      if (thing.noun === agents.name && isBoundAgent(thing.id, thing.wanted)) continue;
       if (!nounsOfThePlace.includes(thing.noun)) wanted.set(`${thing.noun} ${thing.id}`, canonicalJson(thing.wanted));
     }
     return wanted;

@@ -10,6 +10,7 @@ import { waitFor, type Probed } from "../shell/wait.ts";
 import { submit, type Peers } from "../provision/form.ts";
 import type { Identity } from "../provision/identity.ts";
 import type { Bootstrap, Did } from "../provision/steps.ts";
+import { reconcileLocalAgents } from "../provision/local-agents.ts";
 
 export interface ReadyCluster {
   readonly name: string;
@@ -45,6 +46,8 @@ export async function verifyReadiness(b: Bootstrap, identity: Identity, peers: P
   if (!found) {
     await submit(b, peers.api, MarkClusterReady.of(b.plan.name, {}), `bootstrap/${identity.clusterId}/ready`);
   }
+  const agents = await reconcileLocalAgents(identity.context, { ...wait, journal: b.steps.journal, folder: b.folder });
+  const started = agents.length === 0 ? "" : `, ${counted(agents.length, "agent")} started`;
   const { answers, words } = await waitFor({ ...wait, what: "all members have the same state" }, equalOrCaughtUp(peers));
   const leader = answers.find((answer) => answer.leader?.member === answer.member) ?? answers[0];
   if (leader === undefined) throw new Error("a cluster has members");
@@ -57,7 +60,7 @@ export async function verifyReadiness(b: Bootstrap, identity: Identity, peers: P
   const unusual = members.filter(({ duty }) => duty !== "on-duty").map(({ name, duty }) => `, ${name} is ${dutyWord(duty)}`);
   return {
     result: { ...ready, leader: leader.leader?.node ?? leader.node },
-    detail: `${found ? "already there: " : ""}${counted(answers.length, "member")}, ${words}${unusual.join("")}`,
+    detail: `${found ? "already there: " : ""}${counted(answers.length, "member")}${started}, ${words}${unusual.join("")}`,
   };
 }
 

@@ -56,7 +56,7 @@ function machineText(machine: InstanceAnswer | null): string {
   return `${state}, ${size} in ${zone}, attempt ${attempt}${fault === null ? "" : `; ${fault.code || fault.tag}`}`;
 }
 
-function refusalOf(name: string, { tag, code, requestId, message }: NonNullable<InstanceAnswer["fault"]>): Failure {
+export function refusalOf(name: string, { tag, code, requestId, message }: NonNullable<InstanceAnswer["fault"]>): Failure {
   const facts = [tag, code === "" ? "" : `code ${code}`, requestId === "" ? "" : `request ${requestId}`];
   const words = `the vendor makes no machine for ${name}: ${message} (${facts.filter((one) => one !== "").join(", ")})`;
   return new Failure(

@@ -1,4 +1,5 @@
 /** What `aether cluster status` says about the machines of a cluster in a cloud, when there is something to say. */
+import { mayLive } from "@aether/core/instance/transitions";
 import type { InstanceAnswer, InstancesAnswer } from "../context/api.ts";
 import { counted } from "../shell/counted.ts";
 import { printable } from "../shell/printable.ts";
@@ -7,17 +8,37 @@ import { humanDuration } from "../shell/table.ts";
 
 export type FleetView = Pick<InstancesAnswer, "troubles" | "targets">;
 
-/** A line for each thing that waits for a person or for the vendor; "" when all is well. `nowMs`: Unix milliseconds. */
+/** A line for each thing that waits for a person or for the vendor, and one for agents' machines. `nowMs`: Unix milliseconds. */
 export function renderFleet({ instances, troubles, targets }: InstancesAnswer, nowMs: number, paint: Paint): string {
   const since = (at: number): string => `since ${humanDuration(Math.max(0, nowMs - at))}`;
+  const linesOf = (rows: readonly InstanceAnswer[]) => rows.flatMap((one) => instanceText(one, since, paint));
+  const ofAgents = instances.filter(({ agent }) => agent !== undefined);
+  const agentLines = linesOf(ofAgents.toSorted((a, b) => Number(b.held) - Number(a.held)));
   const lines = [
     ...troubles.map((one) => paint("red", `MACHINES ${since(one.at)}: ${printable(faultText(one))}`)),
-    ...instances.flatMap((one) => instanceText(one, since, paint)),
+    ...linesOf(instances.filter(({ agent }) => agent === undefined)),
+    ...agentMachines(ofAgents),
+    ...agentLines.slice(0, agentLinesMax),
+    ...(agentLines.length > agentLinesMax
+      ? [`… and ${agentLines.length - agentLinesMax} more: aether cluster status -o json`]
+      : []),
     ...(targets !== null && targets.done === null
       ? [paint("yellow", `load balancer ${printable(targets.balancer)}: to be changed ${since(targets.at)}`)]
       : []),
   ];
   return lines.map((line) => `${line}\n`).join("");
+}
+
+const agentLinesMax = 5;
+
+function agentMachines(rows: readonly InstanceAnswer[]): readonly string[] {
+  const byState = Map.groupBy(
+    rows.filter(({ state }) => mayLive(state)),
+    ({ state }) => state,
+  );
+  return byState.size === 0
+    ? []
+    : [`machines of agents: ${[...byState].map(([state, all]) => `${all.length} ${state}`).join(", ")}`];
 }
 
 type Fault = NonNullable<InstanceAnswer["fault"]>;

@@ -122,14 +122,17 @@ export const clusterCommands: readonly CommandSpec[] = [
     summary: "Grow or shrink the cluster, one safe step at a time",
     about:
       "Shrinking removes drained and lost nodes first, then the highest-numbered, and keeps the\n" +
-      "quorum. If interrupted, run it again.",
+      "quorum. --agents counts the agents that the provider makes (a1, a2, …), not\n" +
+      "those of members or boxes that joined by hand. If interrupted, run it again.",
     examples: [
       { line: "aether cluster scale --nodes 5", about: "to five members" },
       { line: "aether cluster scale --nodes 3", about: "back to three" },
+      { line: "aether cluster scale --agents 5", about: "five agents beside the members" },
     ],
     args: [],
     flags: [
-      { name: "nodes", kind: "integer", placeholder: "N", about: "how many members: 1 to 7, preferably odd", required: true },
+      { name: "nodes", kind: "integer", placeholder: "N", about: "how many members: 1 to 7, preferably odd" },
+      { name: "agents", kind: "integer", placeholder: "N", about: "how many agents; 0 removes them" },
       {
         name: "host",
         kind: "text",

@@ -1,6 +1,7 @@
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { clusterLabels } from "@aether/cloud/labels";
+import type { CloudProvider } from "@aether/cloud/provider";
 import { readClusterFile } from "../provision/cluster-plan.ts";
 import { readJournal, writeJournal, type Journal } from "../home/journal.ts";
 import type { Doom, Doomed } from "../cloud/cloud-destroy.ts";
@@ -16,8 +17,9 @@ import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
 import { readIfThere } from "@aether/cloud/local/durable-file";
-import { localProvider, withClusterLock } from "../provider/local-cluster.ts";
+import { localAgentProvider, localProvider, withClusterLock } from "../provider/local-cluster.ts";
 import { provider } from "../provider/provider-call.ts";
+import { surveyAgents } from "./doomed-agents.ts";
 
 /** `aether cluster destroy [NAME]`. Interrupted, it is finished by running it again: the journal goes last. */
 export const run: Run = async (call, shell) => {
@@ -30,6 +32,7 @@ export const run: Run = async (call, shell) => {
   const text = await readIfThere(bare.journal);
   const journal = await readable(bare.journal);
   const folder = clusterFolder(shell.home, name, journal?.settings.dataDir ?? null);
+  const agents = Math.max(journal?.agents ?? 0, await surveyAgents(shell, name));
   const hosts = (journal?.identity == null ? (plan ?? journal) : journal)?.hosts;
   if (hosts !== undefined) {
     const { path = null, remote = null } = (journal ?? plan)?.settings.backup ?? {};
@@ -47,7 +50,7 @@ export const run: Run = async (call, shell) => {
     const nodes = journal?.identity?.nodes.length ?? plan?.size ?? 0;
     const clusterId = journal?.identity?.clusterId ?? null;
     const ours: Ours = { folder, journal, isHere: text !== null };
-    return destroyInCloud(call, shell, { name, settings, clusterId, expected: atMost ?? nodes }, ours);
+    return destroyInCloud(call, shell, { name, settings, clusterId, expected: atMost ?? nodes + agents }, ours);
   }
   if (text === null) {
     await forgetCluster(shell.home, name);
@@ -78,7 +81,8 @@ const bareOfInstances = async (name: string, folder: ClusterFolder): Promise<boo
 
 async function destroyLocal(call: Invocation, shell: Shell, name: string, { folder, journal }: Ours): Promise<number> {
   const there = await provider(localProvider(name, folder).compute.list(clusterLabels(name)));
-  const names = there.map((instance) => instance.name);
+  const agents = await provider(localAgentProvider(name, folder).compute.list(clusterLabels(name)));
+  const names = [...new Set([...there, ...agents].map((instance) => instance.name))];
   if (call.switched("dry-run")) {
     printResult(
       call,
@@ -88,7 +92,7 @@ async function destroyLocal(call: Invocation, shell: Shell, name: string, { fold
     );
     return exit.done;
   }
-  const what = `this ends ${counted(there.length, "instance")} of cluster ${name} and removes the data, the cluster's secret and its keys`;
+  const what = `this ends ${counted(names.length, "instance")} of cluster ${name} and removes the data, the cluster's secret and its keys`;
   await confirmByName(shell, what, name, call.switched("yes"));
   const progress = follow(shell);
   await withClusterLock(folder, "cluster destroy", async () => {
@@ -98,7 +102,7 @@ async function destroyLocal(call: Invocation, shell: Shell, name: string, { fold
   });
   await rm(folder.root, { recursive: true, force: true, maxRetries: 3 });
   progress.end();
-  const words = `${name} is destroyed: ${counted(there.length, "instance")}, their data and the cluster's keys are gone`;
+  const words = `${name} is destroyed: ${counted(names.length, "instance")}, their data and the cluster's keys are gone`;
   const left = await backupsLeft(journal, names);
   printResult(call, shell, { name, deleted: names, left }, `${words}${leftText(left)}`);
   return exit.done;
@@ -189,9 +193,14 @@ async function readable(path: string): Promise<Journal | null> {
   }
 }
 
-/** Until two looks in a row find nothing. */
+/** Agents and members. */
 export async function deleteInstances(name: string, folder: ClusterFolder, say: (line: string) => void): Promise<void> {
-  const cloud = localProvider(name, folder);
+  await deleteAll(name, localAgentProvider(name, folder), (line) => say(`agents: ${line}`));
+  await deleteAll(name, localProvider(name, folder), say);
+}
+
+/** Until two looks in a row find nothing. */
+async function deleteAll(name: string, cloud: CloudProvider, say: (line: string) => void): Promise<void> {
   for (let empty = 0; empty < 2;) {
     const instances = await provider(cloud.compute.list(clusterLabels(name)));
     empty = instances.length === 0 ? empty + 1 : 0;

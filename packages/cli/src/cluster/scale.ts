@@ -22,7 +22,7 @@ import { drain } from "../node/drain.ts";
 import { followNode } from "../members/row.ts";
 import { releaseNode, shutDown } from "../node/shutdown.ts";
 import { counted } from "../shell/counted.ts";
-import type { Run } from "../shell/command.ts";
+import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import { follow } from "../shell/progress.ts";
 import { printResult } from "../shell/result.ts";
@@ -30,6 +30,9 @@ import type { Scaling } from "../provision/scaling.ts";
 import { instanceSpec, localProvider, requireJournal, withClusterLock } from "../provider/local-cluster.ts";
 import { provider } from "../provider/provider-call.ts";
 import { byNodeName, viewCluster } from "../members/members.ts";
+import { someNames } from "../provision/agents.ts";
+import { LocalAgents } from "../provision/local-agents.ts";
+import { checkAgentCount, lostText, scaleAgents, type AgentChanges } from "./scale-agents.ts";
 
 const nodeWaitMs = 120_000;
 /** A machine takes a minute or two until it runs, and as long to install what it needs. */
@@ -45,8 +48,10 @@ const isLocal = (s: Scaling): s is LocalScaling => isMadeHere(s.journal);
 const isMadeHere = (journal: Journal | null): boolean => journal?.provider === "local";
 
 export const run: Run = async (call, shell) => {
-  const size = call.integer("nodes") ?? 0;
-  if (size < 1 || size > sizeMax) {
+  const [size, count] = [call.integer("nodes"), call.integer("agents")];
+  if (size === undefined && count === undefined)
+    throw usage("--nodes or --agents is required", "for example: aether cluster scale --nodes 5");
+  if (size !== undefined && (size < 1 || size > sizeMax)) {
     throw usage(`--nodes ${size}: a number from 1 to ${sizeMax} is expected`, "3 survive the loss of one, 5 of two, 7 of three");
   }
   const connection = await connect(call, shell);
@@ -58,16 +63,24 @@ export const run: Run = async (call, shell) => {
   const isOnHosts = record.journal?.hosts !== undefined;
   if (!isOnHosts && call.texts("host").length + call.texts("ignore-check").length > 0)
     throw usage("--host and --ignore-check are for provider hosts", "leave them out");
-  const work = async (): Promise<Changes> => {
-    if (isOnHosts)
-      scaling.hosts = await (await import("../hosts/scale.ts")).prepareScale(scaling, call, size, await presentNodes(scaling));
-    return scale(scaling, size);
+  const work = async (): Promise<{ members?: Changes & { size: number }; agents?: AgentChanges }> => {
+    const ofMembers = async () => (size === undefined ? {} : { members: { size, ...(await scale(scaling, call, size)) } });
+    if (count === undefined) return ofMembers();
+    // Agents that go free their hosts for members; those that come dial the members that stay.
+    return count < (await checkAgentCount(scaling, count))
+      ? { agents: await scaleAgents(scaling, call, count), ...(await ofMembers()) }
+      : { ...(await ofMembers()), agents: await scaleAgents(scaling, call, count) };
   };
   // The lock guards this computer's record of the cluster. Without one all that is changed is in the log.
-  const changes = record.journal === null ? await work() : await withClusterLock(record.folder, "cluster scale", work);
+  const { members, agents } =
+    record.journal === null ? await work() : await withClusterLock(record.folder, "cluster scale", work);
   connection.close();
   progress.end();
-  printResult(call, shell, { name, size, ...changes }, summary(name, size, changes));
+  const lines = [
+    ...(members === undefined ? [] : [summary(name, counted(members.size, "node"), members)]),
+    ...(agents === undefined ? [] : [summary(name, counted(agents.count, "agent"), agents) + lostText(agents)]),
+  ];
+  printResult(call, shell, { name, ...members, agents }, lines.join("\n"));
   return exit.done;
 };
 
@@ -85,16 +98,18 @@ interface Changes {
   readonly removed: readonly string[];
 }
 
-function summary(name: string, size: number, { added, removed }: Changes): string {
-  if (added.length + removed.length === 0) return `${name} has ${counted(size, "node")} already`;
+function summary(name: string, total: string, { added, removed }: Changes): string {
+  if (added.length + removed.length === 0) return `${name} has ${total} already`;
   const parts = [
-    added.length === 0 ? "" : `added ${added.join(", ")}`,
-    removed.length === 0 ? "" : `removed ${removed.join(", ")}`,
+    added.length === 0 ? "" : `added ${someNames(added)}`,
+    removed.length === 0 ? "" : `removed ${someNames(removed)}`,
   ];
-  return `${name} has ${counted(size, "node")}: ${parts.filter((part) => part !== "").join("; ")}`;
+  return `${name} has ${total}: ${parts.filter((part) => part !== "").join("; ")}`;
 }
 
-async function scale(s: Scaling, size: number): Promise<Changes> {
+async function scale(s: Scaling, call: Invocation, size: number): Promise<Changes> {
+  if (s.journal?.hosts !== undefined)
+    s.hosts = await (await import("../hosts/scale.ts")).prepareScale(s, call, size, await presentNodes(s));
   const wish = { body: { size }, idempotencyKey: randomUUID(), timeoutMs: s.withinMs };
   const { answer } = await s.connection.api.call<Written>("POST", apiPaths.cluster.scale, wish);
   for (const warning of (answer as Partial<ScaleAnswer> | undefined)?.warnings ?? []) s.shell.err(`note: ${warning}\n`);
@@ -110,8 +125,10 @@ async function scale(s: Scaling, size: number): Promise<Changes> {
     await addNode(s, node);
     added.push(node.name);
   }
-  if (isLocal(s)) await dropLeftovers(s);
-  else if (s.journal?.cloud !== undefined) s.journal = await (await import("../cloud/refresh.ts")).refreshJournal(s, s.journal);
+  if (isLocal(s)) {
+    await dropLeftovers(s);
+    await new LocalAgents(s, s.journal, s.folder).reconcile();
+  } else if (s.journal?.cloud !== undefined) s.journal = await (await import("../cloud/refresh.ts")).refreshJournal(s, s.journal);
   return { added, removed };
 }
 

@@ -12,6 +12,8 @@ import { instanceSpec, localProvider, requireJournal, withClusterLock } from "..
 import { provider } from "../provider/provider-call.ts";
 import { viewCluster, type ClusterView, type MemberView } from "../members/members.ts";
 import { StartProgress } from "./start-progress.ts";
+import { someNames } from "../provision/agents.ts";
+import { reconcileLocalAgents } from "../provision/local-agents.ts";
 
 const waitMs = 60_000;
 
@@ -26,7 +28,7 @@ export const run: Run = async (call, shell) => {
     if (journal.hosts !== undefined) {
       const hosts = (await import("../provider/hosts-access.ts")).openHosts(journal.hosts, folder, shell);
       const { startDaemons, awaitNodes } = await import("../hosts/daemons.ts");
-      const begun = await startDaemons(hosts, journal, say);
+      const begun = await startDaemons(hosts, journal, say, (text) => shell.err(`warning: ${text}\n`));
       await awaitNodes(hosts, context, journal.identity?.nodes ?? [], withinMs, say);
       return begun;
     }
@@ -45,9 +47,13 @@ export const run: Run = async (call, shell) => {
   const connection = await connectContext(await contextOf(call, shell));
   const index = await awaitCaughtUp(connection, shell.home, withinMs, say, call.duration("timeout") === undefined);
   connection.close();
+  const agents = await withClusterLock(folder, "cluster start", async () =>
+    reconcileLocalAgents(connection.context, { ...(await requireJournal(shell.home, journal.name)), withinMs, say }),
+  );
   progress.end();
   const what = started.length === 0 ? "every member ran already" : `started ${started.join(", ")}`;
-  printResult(call, shell, { name: journal.name, started, index }, `${what}; all members have applied index ${index}`);
+  const words = `${what}; all members have applied index ${index}${agents.length === 0 ? "" : `\nstarted agents: ${someNames(agents)}`}`;
+  printResult(call, shell, { name: journal.name, started, index, ...(agents.length === 0 ? {} : { agents }) }, words);
   return exit.done;
 };
 

@@ -6,6 +6,7 @@ import { follow } from "../shell/progress.ts";
 import { printResult } from "../shell/result.ts";
 import { requireJournal, withClusterLock } from "../provider/local-cluster.ts";
 import { ownLabels, provider, providerFor } from "../provider/provider-call.ts";
+import { stopLocalAgents } from "../provision/local-agents.ts";
 
 /** `aether cluster stop`: each member ends gracefully and knows everything it knew when it is started again. */
 export const run: Run = async (call, shell) => {
@@ -23,13 +24,14 @@ export const run: Run = async (call, shell) => {
         (text) => shell.err(`warning: ${text}\n`),
       );
     }
+    const agents = journal.provider === "local" ? await stopLocalAgents(journal.name, folder) : [];
     const cloud = await providerFor(journal, folder, shell);
     const instances = await provider(cloud.compute.list(ownLabels(journal)));
     const running = instances.filter((instance) => instance.state !== "stopped");
     refuseUnstoppable(cluster.name, running);
     if (running.length > 0) progress.say(`stopping ${running.map((instance) => instance.name).join(", ")}`);
     await Promise.all(running.map((instance: Instance) => provider(cloud.compute.power(instance.id, "stop-graceful"))));
-    return running.map((instance) => instance.name);
+    return [...new Set([...running.map((instance) => instance.name), ...agents])];
   });
   progress.end();
   const words = stopped.length === 0 ? "was stopped already" : "is stopped: aether cluster start brings it back";

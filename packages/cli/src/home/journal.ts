@@ -112,6 +112,8 @@ export interface Journal {
   readonly cloud?: CloudSettings;
   /** With provider hosts. */
   readonly hosts?: HostsSettings;
+  /** In a cloud: how many machines of agents `cluster destroy` expects when no member answers. */
+  readonly agents?: number;
   readonly state: "forming" | "ready" | "destroying";
   /** Unix milliseconds. */
   readonly createdAt: number;

@@ -1,5 +1,5 @@
 /** `aether host clean HOST`: removes an abandoned installation, so that the host is free again. */
-import { nodeOf } from "@aether/cloud/hosts/installations";
+import { isAgentInstallation, nodeOf } from "@aether/cloud/hosts/installations";
 import { uninstaller } from "@aether/cloud/hosts/scripts";
 import { withClusterLock } from "../provider/local-cluster.ts";
 import { contextOf } from "../context/connection.ts";
@@ -19,7 +19,7 @@ export const run: Run = async (call, shell) => {
       throw new Failure(
         exit.rejected,
         `${name} has a node of the cluster`,
-        `move it first: aether node replace ${nodeOf(record)}`,
+        isAgentInstallation(record) ? `remove its agent first: aether node shutdown ${nodeOf(record)}, or aether cluster scale --agents N` : `move it first: aether node replace ${nodeOf(record)}`,
       );
     if (login !== null) await onHosts(() => instances.uninstall(record));
     await instances.forget(record.id);

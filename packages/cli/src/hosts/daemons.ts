@@ -1,6 +1,8 @@
 /** `aether cluster start` and `stop` on hosts. They act on the unit aetherd: the machines may have other work. */
 import { makeHostsProvider } from "@aether/cloud/hosts";
 import type { HostInstances } from "@aether/cloud/hosts/instances";
+import { isAgentInstallation } from "@aether/cloud/hosts/installations";
+import type { Instance } from "@aether/cloud/provider";
 import { clusterLabels } from "@aether/cloud/labels";
 import { dialOf, type Journal, type JournalNode } from "../home/journal.ts";
 import { awaitDaemons } from "../provision/provision.ts";
@@ -12,8 +14,8 @@ import { onHosts } from "../provider/hosts-access.ts";
 
 type Say = (text: string) => void;
 
-/** Starts all that can be started, and then fails if one could not. A host that is off is switched on by its power_command. */
-export async function startDaemons(hosts: HostInstances, journal: Journal, say: Say): Promise<readonly string[]> {
+/** Starts all that can be started, and then fails if a member could not. A host that is off is switched on by its power_command. */
+export async function startDaemons(hosts: HostInstances, journal: Journal, say: Say, warn = say): Promise<readonly string[]> {
   if (!journal.formed)
     throw new Failure(
       exit.rejected,
@@ -35,13 +37,26 @@ export async function startDaemons(hosts: HostInstances, journal: Journal, say: 
       throw new Failure(exit.notReady, `${name} cannot be started: ${instance.facts["silence"]}`, hint);
     }
     say(`starting ${name}`);
-    await onHosts((signal) =>
-      instance.rawState === "off" ? hosts.power(instance.id, "start", signal) : hosts.service(instance.id, "start"),
-    );
+    await start(hosts, instance);
     return [name];
   });
-  return started.flat();
+  const stopped = instances.filter((one) => isAgentInstallation(one) && one.state !== "running");
+  const agents = await sideBySide(stopped, async (instance) => {
+    say(`starting ${instance.name}`);
+    try {
+      await start(hosts, instance);
+      return [instance.name];
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      warn(`agent ${instance.name} is not started: ${error.message}`);
+      return [];
+    }
+  });
+  return [...started, ...agents].flat();
 }
+
+const start = (hosts: HostInstances, { id, rawState }: Instance): Promise<void> =>
+  onHosts((signal) => (rawState === "off" ? hosts.power(id, "start", signal) : hosts.service(id, "start")));
 
 /** Stops none unless it can stop all that are seen running: half a cluster has lost its quorum for nothing. */
 export async function stopDaemons(hosts: HostInstances, journal: Journal, say: Say, warn: Say): Promise<readonly string[]> {

@@ -2,7 +2,7 @@
 import { value as reveal } from "effect/Redacted";
 import { CloudFailure } from "@aether/cloud/failure";
 import { asAnswer } from "@aether/cloud/hosts/failure";
-import { nodeOf, type Installation } from "@aether/cloud/hosts/installations";
+import { isAgentInstallation, nodeOf, type Installation } from "@aether/cloud/hosts/installations";
 import type { HostInstances } from "@aether/cloud/hosts/instances";
 import { apiPaths } from "@aether/core/api/client-paths";
 import { compareConfigurations } from "@aether/core/config/changes";
@@ -22,6 +22,7 @@ import { saveEndpoints } from "./inventory-change.ts";
 import { chooseHosts, entryOf, hostOfNode } from "./placement.ts";
 import { refuseUnfit } from "./preflight.ts";
 
+type Role = "member" | "agent";
 type Selection = (record: Installation) => boolean;
 const isInUse: Selection = ({ abandoned }) => abandoned !== true;
 
@@ -75,36 +76,46 @@ export class HostsCluster {
     return inventory.find((known) => repeatedKey(host, [known]) !== null) ?? host;
   }
 
+  /** The hosts that `--host` names, without those that have a node: an interrupted run has used them. */
+  async unused(texts: readonly string[]): Promise<readonly Host[]> {
+    const used = (await onHosts(() => this.instances.records())).filter(isInUse).map(({ host }) => host);
+    return texts.map((text) => this.find(text)).filter(({ name }) => !used.includes(name));
+  }
+
   /** `count` hosts for new nodes, the `named` ones first. `leaving`: a node that does not count for the zones. */
-  async choose(count: number, named: readonly Host[], leaving = ""): Promise<readonly Host[]> {
+  async choose(count: number, named: readonly Host[], leaving = "", role: Role = "member"): Promise<readonly Host[]> {
     const records = await onHosts(() => this.instances.records());
-    const nodeOn = ({ name }: Host): string | undefined => this.nodes.find(({ host }) => host?.name === name)?.name;
+    const agents = new Map(records.filter((one) => isInUse(one) && isAgentInstallation(one)).map((one) => [one.host, nodeOf(one)]));
+    const suits = ({ login }: Host): boolean => role === "member" || login !== null;
+    const nodeOn = ({ name }: Host): string | undefined => this.nodes.find(({ host }) => host?.name === name)?.name ?? agents.get(name);
     const isFree = (host: Host): boolean => nodeOn(host) === undefined && !records.some((record) => record.host === host.name);
     for (const [at, host] of named.entries()) {
       if (repeatedKey(host, named.slice(0, at)) !== null)
         throw new Failure(exit.usage, `${host.name} is named twice`, "a host has one node");
       if (nodeOn(host) !== undefined)
         throw new Failure(exit.rejected, `${host.name} has ${nodeOn(host)}`, "aether host list shows which hosts are free");
+      if (!suits(host)) throw new Failure(exit.rejected, `${host.name} has no login`, "join it by hand: aether agent token create");
       if (!isFree(host))
         throw new Failure(exit.rejected, `${host.name} has the files of a former node`, `aether host clean ${host.name}`);
     }
-    const used = this.nodes.filter(({ name }) => name !== leaving).map((node) => this.hostOf(node));
-    const free = this.#journal.hosts.inventory.filter((host) => isFree(host) && !named.includes(host));
+    const members = this.nodes.filter(({ name }) => name !== leaving).map((node) => this.hostOf(node));
+    const used = role === "member" ? members : this.#journal.hosts.inventory.filter(({ name }) => agents.has(name));
+    const free = this.#journal.hosts.inventory.filter((host) => isFree(host) && suits(host) && !named.includes(host));
     const chosen = [...named, ...chooseHosts(free, [...used, ...named], count - named.length)];
     if (chosen.length >= count) return chosen.slice(0, count);
     const former = records.find((record) => !isInUse(record));
     const clean = former === undefined ? "" : `\n      or erase a former node: aether host clean ${former.host}`;
     const hint =
       "name another machine with --host USER@ADDRESS, or add [[hosts]] to the cluster file: aether cluster apply --config FILE";
-    throw new Failure(exit.rejected, `too few free hosts: ${count} needed, ${chosen.length} free`, hint + clean);
+    throw new Failure(exit.rejected, `too few free hosts${role === "agent" ? " with a login" : ""}: ${count} needed, ${chosen.length} free`, hint + clean);
   }
 
   /** Fails unless nodes can be made on these hosts. `answering`: the names of the nodes that they must reach. */
-  async check(hosts: readonly Host[], answering: readonly string[], ignored: readonly string[]): Promise<void> {
-    await this.installer();
+  async check(hosts: readonly Host[], answering: readonly string[], ignored: readonly string[], role: Role = "member"): Promise<void> {
+    if (role === "member") await this.installer();
     this.#say(`checking ${hosts.map(({ name }) => name).join(", ")}`);
     const members = this.nodes.filter(({ name }) => answering.includes(name)).map((node) => this.hostOf(node));
-    await refuseUnfit(this.instances, { hosts, members, ignored, warn: (text) => this.#warn(text) });
+    await refuseUnfit(this.instances, { hosts, members, ignored, role, warn: (text) => this.#warn(text) });
   }
 
   /** New nodes begin with the journal's routes and backup token, which an apply from another computer has not changed. */
@@ -128,12 +139,17 @@ export class HostsCluster {
 
   /** Writes down that the node is on this host, before the host is touched. */
   async place(node: JournalNode, host: Host): Promise<void> {
+    await this.include(host, [...this.nodes.filter(({ name }) => name !== node.name), node]);
+  }
+
+  /** Writes the journal, with this host in its inventory. */
+  async include(host: Host, nodes = this.nodes): Promise<void> {
     const { hosts } = this.#journal;
     if (!hosts.inventory.includes(host)) {
       this.#journal = { ...this.#journal, hosts: { ...hosts, inventory: [...hosts.inventory, host] } };
       this.#warn(`add this host to the cluster file:\n  [[hosts]]\n  address = "${host.name}"\n  login = "${host.login}"`);
     }
-    await this.#write([...this.nodes.filter(({ name }) => name !== node.name), node]);
+    await this.#write(nodes);
   }
 
   /** Installs and enrols a node that is placed. It then joins by itself. */
@@ -168,8 +184,9 @@ export class HostsCluster {
       const removed = await instances.delete(record.id).catch(asAnswer);
       if (!(removed instanceof CloudFailure)) continue;
       await instances.abandon(record);
+      const kept = isAgentInstallation(record) ? `the files of ${node}` : "its data and the cluster secret";
       this.#warn(
-        `${record.host} keeps its data and the cluster secret (${removed.message}); later: aether host clean ${record.host}`,
+        `${record.host} keeps ${kept} (${removed.message}); later: aether host clean ${record.host}`,
       );
     }
   }
@@ -180,8 +197,9 @@ export class HostsCluster {
     await this.#write(this.nodes.filter(({ name }) => name !== node));
   }
 
-  /** As {@link release}, but its data stays on its host. */
+  /** As {@link release}, but a member's data stays on its host. */
   async retire(node: string): Promise<void> {
+    await this.vacate(node, (record) => isInUse(record) && isAgentInstallation(record));
     await this.service(node, "stop");
     for (const record of await this.#recordsOf(node, isInUse)) {
       await this.instances.abandon(record);

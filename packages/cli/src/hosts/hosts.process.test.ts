@@ -225,14 +225,36 @@ describe.skipIf(obstacle !== null)(`on hosts${obstacle === null ? "" : ` (skippe
       expect(await aether("node replace n3 --host delta --yes")).toContain("n3 is on duty on delta, as member 4");
     });
 
-    it("cleans the host of a node that leaves, and destroys nothing while a host is silent", async () => {
+    it("cleans the host of a node that leaves", async () => {
+      expect(await aether("cluster scale --agents 1", exit.rejected)).toContain("1 needed, 0 free");
       await aether("cluster scale --nodes 2");
       expect(await traces("delta")).toBe("");
+    });
+
+    it("installs an agent on the spare host, without the cluster secret, although the command is killed", async () => {
+      await killAt("cluster scale --agents 1", "installing a1");
+      expect(await aether("cluster scale --agents 1 --timeout 90s")).toContain("nat has 1 agent: added a1");
+      const secret = readFileSync(clusterFolder(operator.home, "nat").secret, "utf8").trim();
+      const holders = (host: string) => lab.on(host, `grep -rlF -e '${secret}' /etc/aether /var/lib/aether || true`);
+      expect([await holders("alpha"), await holders("delta")]).toEqual([expect.stringContaining("/"), ""]);
+      expect(await aether("host clean delta", exit.rejected)).toContain("aether node shutdown a1");
+      expect(await apply([`${alpha}\n${routes}`, gamma], exit.rejected)).toContain("a1 runs at delta:7400");
+      await lab.on("delta", "systemctl stop aetherd");
+      expect(await aether("cluster start")).toContain("started a1");
+      expect(await aether("host list")).toMatch(/delta +a1 +active/);
+    });
+
+    it("gives the host of a revoked agent to the next one", async () => {
+      await aether("node revoke a1 --yes");
+      expect(await aether("cluster scale --agents 1 --host delta --timeout 90s")).toContain("added a2; removed a1");
+    });
+
+    it("destroys nothing while a host is silent", async () => {
       await lab.powerOff("gamma");
       expect(await aether("cluster destroy --yes", exit.notReady)).toContain("--lost gamma");
       expect(await traces("alpha")).toContain("/var/lib/aether");
       expect(await aether("cluster destroy --yes --lost gamma")).toMatch(/not removed from gamma.*\/srv\/backups on alpha/s);
-      expect(await traces("alpha")).toBe("");
+      expect([await traces("alpha"), await traces("delta")]).toEqual(["", ""]);
     });
   });
 });

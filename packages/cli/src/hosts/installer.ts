@@ -91,7 +91,7 @@ export class Installer {
 
 const knowsJoin = `${aetherdLine([])} --help </dev/null | grep -q -e --join`;
 
-const scriptOf = ({ write_files: files, runcmd }: CloudConfig): string =>
+export const scriptOf = ({ write_files: files, runcmd }: CloudConfig): string =>
   [
     ...files.map(({ path, permissions, content }) => `if [ ! -e ${path} ]; then ${writeFile(path, permissions, content)}fi`),
     ...runcmd.map((words) => words.map(quoted).join(" ")),

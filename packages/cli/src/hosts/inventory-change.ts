@@ -1,5 +1,5 @@
 /** `aether cluster apply` with other `[[hosts]]`. A host is known by its peer address; all else of it may change. */
-import { changeInstallations } from "@aether/cloud/hosts/installations";
+import { changeInstallations, isAgentInstallation, nodeOf, readInstallations } from "@aether/cloud/hosts/installations";
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { HostsSettings } from "@aether/core/config/hosts-settings";
 import { dialOf, readJournal, type Journal } from "../home/journal.ts";
@@ -14,10 +14,14 @@ import { onHosts } from "../provider/hosts-access.ts";
 export async function refuseDropped({ inventory }: HostsSettings, { api, context }: Connection, home: string): Promise<void> {
   const journal = await readJournal(clusterFolder(home, context.cluster.name).journal);
   const rows = (await api.call<NodesAnswer>("GET", apiPaths.nodes.list)).nodes.filter(({ left }) => !left);
-  const nodes = [...rows, ...(journal?.identity?.nodes ?? [])];
+  const agents = (await onHosts(() => readInstallations(clusterFolder(home, context.cluster.name).installations)))
+    .filter((record) => isAgentInstallation(record) && record.abandoned !== true)
+    .map((record) => ({ name: nodeOf(record), address: journal?.hosts?.inventory.find(({ name }) => name === record.host)?.peerAddress ?? null }));
+  const nodes = [...rows, ...(journal?.identity?.nodes ?? []), ...agents];
   const dropped = nodes.find(({ address }) => address !== null && !inventory.some(({ peerAddress }) => peerAddress === address));
   if (dropped === undefined) return;
-  const hint = `add its entry to [[hosts]], or move the node first: aether node replace ${dropped.name}`;
+  const way = agents.includes(dropped) ? `remove the agent first: aether node shutdown ${dropped.name}` : `move the node first: aether node replace ${dropped.name}`;
+  const hint = `add its entry to [[hosts]], or ${way}`;
   throw new Failure(
     exit.rejected,
     `${dropped.name} runs at ${dropped.address}, and no host of the file has that peer address`,

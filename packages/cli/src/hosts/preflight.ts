@@ -12,6 +12,8 @@ export interface Candidates {
   readonly members: readonly Host[];
   /** Names of checks whose NO is only told; "all" is every one. */
   readonly ignored: readonly string[];
+  /** What the hosts are for; members if absent. */
+  readonly role?: "member" | "agent";
   readonly warn: (text: string) => void;
 }
 
@@ -19,12 +21,12 @@ export interface Candidates {
 const binding = ["login", "leftovers", "bundle"];
 
 /** Resolves with a summary. */
-export async function refuseUnfit(instances: HostInstances, { hosts, members, ignored, warn }: Candidates): Promise<string> {
+export async function refuseUnfit(instances: HostInstances, { hosts, members, ignored, warn, role }: Candidates): Promise<string> {
   const names = hostCheckNames.filter((name) => !binding.includes(name));
   const unknown = ignored.find((name) => name !== "all" && !names.includes(name));
   if (unknown !== undefined)
     throw usage(`--ignore-check "${unknown}": no such check can be ignored`, `these can: ${names.join(", ")}; or all`);
-  const checks = await onHosts(() => checkHosts(instances, hosts, members));
+  const checks = await onHosts(() => checkHosts(instances, hosts, members, role));
   const broken = checks.filter(({ ok, check }) => !ok && !(ignored.includes("all") ? names : ignored).includes(check));
   const warnings = checks.filter((check) => check.verdict !== "ok" && !broken.includes(check));
   for (const warning of warnings) warn(`${textOf(warning)}; ${warning.hint}`);

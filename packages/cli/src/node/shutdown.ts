@@ -18,6 +18,7 @@ import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
 import { askDuty, findNode, followNode } from "../members/row.ts";
 import { nodeNamed } from "../members/node-name.ts";
+import { deleteLocalAgent } from "../provision/local-agents.ts";
 
 const followMs = 60_000;
 const endsWithin = seconds(15);
@@ -141,6 +142,7 @@ export async function releaseNode(
     await provider(cloud.compute.power(instance.id, "stop-graceful"));
     if (then === "delete") await provider(cloud.compute.delete(instance.id));
   }
+  await deleteLocalAgent(journal.name, folder, name);
   return forget(home, folder, journal, name);
 }
 

@@ -33,6 +33,17 @@ export const localProvider = (name: string, folder: ClusterFolder): CloudProvide
     issuer: keptIssuer(name, folder),
   });
 
+/** The provider of its agents, apart because a member's agent has the member's name. Those that it starts dial `agentsJoin`. */
+export const localAgentProvider = (name: string, { root }: ClusterFolder, agentsJoin: readonly string[] = []): CloudProvider =>
+  makeLocalProvider({
+    cluster: name,
+    registryDir: join(root, "agent-instances"),
+    nodesDir: join(root, "agents"),
+    daemon: findDaemon(),
+    graceMs,
+    agentsJoin,
+  });
+
 /** Signs with the CA of the secret that is kept in the cluster's folder; nothing is read before it is asked. */
 const keptIssuer = (name: string, folder: ClusterFolder): CertificateIssuer =>
   edgeIssuer(async () => {

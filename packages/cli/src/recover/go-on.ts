@@ -21,10 +21,11 @@ import { connectContext } from "../context/connection.ts";
 import { saveContext, type Context } from "../context/contexts.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";
-import { stepProgress } from "../shell/progress.ts";
+import { follow, stepProgress } from "../shell/progress.ts";
 import type { Shell } from "../shell/shell.ts";
 import { waitFor } from "../shell/wait.ts";
 import { removeRecoverJournal, type RecoverJournal } from "../home/recover-journal.ts";
+import { reconcileLocalAgents, stopLocalAgents } from "../provision/local-agents.ts";
 
 export const stepNames = [
   "put the recovered disk in its place",
@@ -75,7 +76,22 @@ export async function goOn(g: GoingOn): Promise<Recovery> {
   const index = await step(4, (say) => awaitLeadership(g, context, say));
   await step(5, async () => [null, await verifyCluster(g, context)]);
   await removeRecoverJournal(folder);
+  await restartAgents(g, context);
   return { ...placed, kept, index };
+}
+
+/** They start with the survivor's address, and those of the other members end. The recovery is complete also if this fails. */
+async function restartAgents({ shell, folder, journal, withinMs }: GoingOn, context: Context): Promise<void> {
+  const progress = follow(shell);
+  try {
+    await stopLocalAgents(journal.next.name, folder);
+    await reconcileLocalAgents(context, { journal: journal.next, folder, withinMs, say: (text) => progress.say(text) }).finally(
+      () => progress.end(),
+    );
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    shell.err(`warning: ${error.message}; to start the agents: aether cluster start\n`);
+  }
 }
 
 const identityOf = ({ journal }: GoingOn): { readonly clusterId: string; readonly node: JournalNode } => {

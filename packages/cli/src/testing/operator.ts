@@ -122,8 +122,8 @@ export class Operator {
     return JSON.parse(readFileSync(join(this.clusterFolder, "bootstrap.json"), "utf8")) as Journal;
   }
 
-  instances(): readonly InstanceRecord[] {
-    const folder = join(this.clusterFolder, "instances");
+  instances(registry: "instances" | "agent-instances" = "instances"): readonly InstanceRecord[] {
+    const folder = join(this.clusterFolder, registry);
     if (!existsSync(folder)) return [];
     const files = readdirSync(folder).filter((name) => name.endsWith(".json") && !name.startsWith("."));
     return files.toSorted().map((name) => JSON.parse(readFileSync(join(folder, name), "utf8")) as InstanceRecord);
@@ -139,7 +139,7 @@ export class Operator {
 
   /** Ends every recorded process, and only those, and removes the folder. */
   async dispose(): Promise<void> {
-    for (const { process: target } of this.instances()) {
+    for (const { process: target } of [...this.instances(), ...this.instances("agent-instances")]) {
       if (target !== null && signalProcess(target, "SIGKILL")) await awaitEnd(target, 5_000);
     }
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 });

@@ -64,8 +64,8 @@ export class PageShell {
   /** Ends every instance of every cluster that was made, and only those, and removes the folder. */
   async dispose(): Promise<void> {
     const clusters = join(this.folder, "home", ".aether", "clusters");
-    for (const cluster of existsSync(clusters) ? readdirSync(clusters) : []) {
-      const instances = join(clusters, cluster, "instances");
+    const made = existsSync(clusters) ? readdirSync(clusters) : [];
+    for (const instances of made.flatMap((name) => ["instances", "agent-instances"].map((one) => join(clusters, name, one)))) {
       const files = existsSync(instances) ? readdirSync(instances).filter((name) => /^[^.].*\.json$/.test(name)) : [];
       for (const file of files) {
         const { process: target } = JSON.parse(readFileSync(join(instances, file), "utf8")) as InstanceRecord;

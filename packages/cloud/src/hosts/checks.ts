@@ -38,13 +38,14 @@ interface Examined {
   readonly listener: Listener | null;
 }
 
-/** Host by host. `members` run nodes that answer: only their connections to and from `hosts` are judged. */
+/** Host by host. `members` run nodes that answer: only their connections to and from `hosts` are judged. Nobody dials an agent. */
 export async function checkHosts(
   instances: HostInstances,
   hosts: readonly Host[],
   members: readonly Host[],
+  role: "member" | "agent" = "member",
 ): Promise<readonly HostCheck[]> {
-  const examined = await Promise.all(hosts.map((host) => examine(instances, host)));
+  const examined = await Promise.all(hosts.map((host) => examine(instances, host, role === "member")));
   const listeners = examined.flatMap(({ listener }) => listener ?? []);
   const running = members.map((host): Examined => ({ host, checks: [], canDial: host.login !== null, listener: null }));
   try {
@@ -65,7 +66,7 @@ export async function checkHosts(
   }
 }
 
-async function examine(instances: HostInstances, host: Host): Promise<Examined> {
+async function examine(instances: HostInstances, host: Host, listens: boolean): Promise<Examined> {
   const { logins, settings } = instances.options;
   const unseen = (check: PreflightCheck): Examined => ({ host, checks: [check], canDial: false, listener: null });
   if (host.login === null)
@@ -74,14 +75,15 @@ async function examine(instances: HostInstances, host: Host): Promise<Examined> 
   if (facts instanceof CloudFailure) return unseen(refused("login", facts.message, remedies[facts.error.code ?? ""] ?? ""));
   const otherHosts = settings.inventory.map(({ name }) => name).filter((name) => name !== host.name);
   const expected = { arch: host.bundle === null ? process.arch : null, installations: await instances.records(), otherHosts };
-  const listener = facts.isActive ? daemonOn(host) : await listenOn(logins, host, settings.nodePort);
   const checks = [
     passed("login", `ssh ${host.login}`),
     ...judgeFacts(facts, expected),
     ...(host.bundle === null ? [] : [checkBundle(host.bundle)]),
     ...(host.powerCommand === null ? [] : [await checkPower(instances, host)]),
-    await checkPort(host, listener),
   ];
+  if (!listens) return { host, checks, canDial: true, listener: null };
+  const listener = facts.isActive ? daemonOn(host) : await listenOn(logins, host, settings.nodePort);
+  checks.push(await checkPort(host, listener));
   return { host, checks, canDial: true, listener: typeof listener === "string" ? null : listener };
 }
 

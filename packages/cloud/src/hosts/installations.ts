@@ -1,7 +1,7 @@
 /** This computer's record of what it has installed where. It also knows hosts that are off, dead, or without a login. */
 import { isSome } from "effect/Option";
 import * as Schema from "effect/Schema";
-import { labelKeys } from "../labels.ts";
+import { agentRole, carries, labelKeys } from "../labels.ts";
 import { readIfThere, writeDurably } from "../local/durable-file.ts";
 import { fault } from "./failure.ts";
 
@@ -19,6 +19,7 @@ const Installation = Schema.Struct({
 export type Installation = typeof Installation.Type;
 
 export const nodeOf = ({ labels }: Installation): string => labels[labelKeys.node] ?? "";
+export const isAgentInstallation = ({ labels }: Pick<Installation, "labels">): boolean => carries(labels, agentRole);
 
 const decodeOne = Schema.decodeUnknownOption(Schema.fromJsonString(Installation));
 const decodeAll = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Array(Installation)));

@@ -24,6 +24,8 @@ export interface Daemon {
 export interface InstanceOptions extends LocalFolders {
   readonly daemon: Daemon;
   readonly graceMs: number;
+  /** Absent for members. */
+  readonly agentsJoin?: readonly string[];
 }
 
 /** A log that has grown past this is set aside at the next start; one older log is kept. */
@@ -32,7 +34,13 @@ const logBytesMax = 16 * 1024 * 1024;
 const killMs = 10_000;
 
 const folderOf = (options: LocalFolders, name: string): string => join(options.nodesDir, name);
-const configOf = (options: LocalFolders, name: string): string => join(folderOf(options, name), "node.json");
+const configOf = (options: InstanceOptions, name: string): string =>
+  join(folderOf(options, name), options.agentsJoin === undefined ? "node.json" : "token");
+/** The arguments by which its process is found again. */
+const flagOf = (options: InstanceOptions, { name }: InstanceRecord): readonly [string, string] =>
+  options.agentsJoin === undefined
+    ? ["--config", configOf(options, name)]
+    : ["--data-dir", join(folderOf(options, name), "data")];
 const markOf = (record: InstanceRecord): string => `AETHER_INSTANCE=${record.id}`;
 
 /** Finishes a start that its starter may not have survived: adopts the process if it was spawned, spawns it if not. */
@@ -48,7 +56,7 @@ export async function settle(
 }
 
 async function start(options: InstanceOptions, record: InstanceRecord) {
-  const adopted = findProcess(["--config", configOf(options, record.name)], markOf(record));
+  const adopted = findProcess(flagOf(options, record), markOf(record));
   const running = adopted ?? (await spawnDaemon(options, record));
   const started: InstanceRecord = { ...record, power: "on", process: running };
   await writeRecord(options.registryDir, started);
@@ -77,8 +85,7 @@ async function turnOn(options: InstanceOptions, record: InstanceRecord): Promise
 
 async function turnOff(options: InstanceOptions, record: InstanceRecord, hard: boolean): Promise<InstanceRecord> {
   // A start that was never finished may have left a process that no record names.
-  const unrecorded =
-    record.power === "starting" ? findProcess(["--config", configOf(options, record.name)], markOf(record)) : null;
+  const unrecorded = record.power === "starting" ? findProcess(flagOf(options, record), markOf(record)) : null;
   const off: InstanceRecord = { ...record, power: "off", process: unrecorded ?? record.process };
   await writeRecord(options.registryDir, off);
   if (off.process === null) return off;
@@ -98,7 +105,7 @@ const tooLate = (options: InstanceOptions, op: string, message: string) =>
 
 /** Ends the process (asking first), then removes folder and record, in this order: the record is what finds the rest again. */
 export async function removeInstance(options: InstanceOptions, record: InstanceRecord): Promise<void> {
-  const processes = [record.process, findProcess(["--config", configOf(options, record.name)], markOf(record))];
+  const processes = [record.process, findProcess(flagOf(options, record), markOf(record))];
   for (const target of processes) {
     if (target !== null) await end(options, record, target);
   }
@@ -130,17 +137,27 @@ async function spawnDaemon(options: InstanceOptions, record: InstanceRecord): Pr
   const log = await openLog(logFile);
   try {
     const { node, nodeOptions, entry } = options.daemon;
-    const child = spawn(node, [...nodeOptions, entry, "--config", configOf(options, record.name)], {
-      cwd: folder,
-      detached: true,
-      stdio: ["ignore", log.fd, log.fd],
-      env: {
-        ...Object.fromEntries(networkVariables.flatMap((name) => (name in process.env ? [[name, process.env[name]]] : []))),
-        PATH: process.env["PATH"] ?? "/usr/bin:/bin",
-        HOME: process.env["HOME"] ?? folder,
-        AETHER_INSTANCE: record.id,
+    const { agentsJoin } = options;
+    const child = spawn(
+      node,
+      [...nodeOptions, entry, ...(agentsJoin === undefined ? [] : ["agent"]), ...flagOf(options, record)],
+      {
+        cwd: folder,
+        detached: true,
+        stdio: ["ignore", log.fd, log.fd],
+        env: {
+          ...Object.fromEntries(networkVariables.flatMap((name) => (name in process.env ? [[name, process.env[name]]] : []))),
+          PATH: process.env["PATH"] ?? "/usr/bin:/bin",
+          HOME: process.env["HOME"] ?? folder,
+          AETHER_INSTANCE: record.id,
+          ...(agentsJoin && {
+            AETHER_JOIN: agentsJoin.join(","),
+            AETHER_TOKEN_FILE: configOf(options, record.name),
+            AETHER_NODE_NAME: record.name,
+          }),
+        },
       },
-    });
+    );
     const pid = await spawned(child, record.name);
     logFatalSignal(child, record.name, logFile);
     child.unref();

@@ -11,6 +11,7 @@ const member = { roles: ["member"], id: NodeName } as const;
 const agent = { roles: ["agent"], id: NodeName } as const;
 const reason = Schema.optional(Reason);
 
+export const managedAgentsMax = 5_000;
 export const contactsMax = 500;
 export const labelFields = {
   ...profileChange,
@@ -23,7 +24,7 @@ export const ScaleAgents = defineCommand({
   type: "ScaleAgents",
   roles: ["operator"],
   id: ClusterName,
-  fields: { count: between(0, 5_000) },
+  fields: { count: between(0, managedAgentsMax) },
 });
 /** By the member that the box dialled. Answer `{name}`: a token made for a name overrides the one asked for. */
 export const JoinAgent = defineCommand({

@@ -8,7 +8,7 @@ import type { World } from "../kernel/world.ts";
 import { members } from "../node/state.ts";
 import { JoinAgent, ScaleAgents } from "./commands.ts";
 import { AgentExpected, AgentJoined } from "./events.ts";
-import { agents, standingOf, type AgentRow } from "./state.ts";
+import { agents, isMemberName, standingOf, type AgentRow } from "./state.ts";
 
 export const agentsMax = 50_000;
 
@@ -16,7 +16,7 @@ export interface ScaleAgentsAnswer {
   readonly count: number;
   /** Those that have not joined, those of an earlier run included. */
   readonly expected: readonly string[];
-  /** Those to shut down: first the ones that do no work, then the highest numbers. */
+  /** Those to shut down: all that are revoked or leaving; beyond the count first the ones that do no work, then the highest numbers. */
   readonly surplus: readonly string[];
 }
 
@@ -32,6 +32,12 @@ export const joinRules = [
     if ("rejected" in token) return token;
     if (row?.key === key)
       return reject("conflict", `this key of ${name} is no longer accepted`, "start over: aether agent leave --force");
+    if (token.name !== null && isWithdrawn(world, name, tokenId))
+      return reject(
+        "conflict",
+        `the cluster no longer expects ${name}`,
+        "ask an operator for a new token: aether agent token create",
+      );
     const refusal = nameRefusal(world, name, row, token.name !== null) ?? tooMany(world, 1);
     if (refusal !== null) return refusal;
     const joined = AgentJoined.of(name, { key, token: tokenId, profile: token.profile, address });
@@ -45,23 +51,29 @@ export const joinRules = [
     const answer: ScaleAgentsAnswer = {
       count,
       expected: [...all.slice(0, count).flatMap(({ id, row }) => (standingOf(row) === "expected" ? [id] : [])), ...fresh],
-      surplus: all.slice(count).map(({ id }) => id),
+      surplus: [...world.by(agents, "managed", "leaving"), ...all.slice(count)].map(({ id }) => id),
     };
     return tooMany(world, fresh.length) ?? { events: fresh.map((name) => AgentExpected.of(name, {})), answer };
   }),
 ];
 
-/** Members are called n1, n2, …, also those to come. */
 function nameRefusal(world: World, name: string, row: AgentRow | undefined, isNamedByToken: boolean): Rejection | null {
   if (row !== undefined && standingOf(row) === "active") {
     const hint = `choose another name with --name; if this box replaces it, first: aether node revoke ${name}`;
     return reject("conflict", `there is a node ${name} already`, hint);
   }
   const isReserved =
-    /^n\d+$/.test(name) || world.get(members, name) !== undefined || (row !== undefined && row.managed && !row.left);
+    isMemberName(name) || world.get(members, name) !== undefined || (row !== undefined && row.managed && !row.left);
   if (!isReserved || isNamedByToken) return null;
   const hint = `choose another name with --name, or use a token made for it: aether agent token create --name ${name}`;
   return reject("conflict", `the name ${name} is reserved for the cluster's own nodes`, hint);
+}
+
+/** A machine that is about to be removed must not come back as a box that nobody manages. */
+function isWithdrawn(world: World, name: string, tokenId: string): boolean {
+  const agent = world.get(agents, name);
+  if (agent === undefined || !agent.row.managed || !(agent.row.left || agent.row.revoked)) return false;
+  return (world.get(tokens, tokenId)?.index ?? 0) < agent.index;
 }
 
 function tooMany(world: World, more: number): Rejection | null {

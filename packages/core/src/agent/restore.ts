@@ -5,7 +5,7 @@ import { canonicalJson } from "../kernel/canonical-json.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { Noun } from "../kernel/noun.ts";
 import { AgentDrainCancelled, AgentDrainStarted, AgentLabelled, AgentRestored, Desired } from "./events.ts";
-import { standingOf, type AgentRow } from "./state.ts";
+import { isMemberName, standingOf, type AgentRow } from "./state.ts";
 import { isDrained } from "./transitions.ts";
 
 const decode = Schema.decodeUnknownResult(Desired);
@@ -14,7 +14,7 @@ export const agentBackup: NonNullable<Noun<AgentRow>["backup"]> = {
   folder: "agents",
   v: 1,
   upcast: {},
-  wanted: desiredOf,
+  wanted: (row) => ({ ...desiredOf(row), ...(row.managed ? { managed: true } : {}) }),
   observed: ({ key: _key, profile: _profile, reason: _reason, revoked: _revoked, ...observed }) => observed,
   row: (wanted, observed) => ({
     ...(wanted as Desired),
@@ -22,6 +22,10 @@ export const agentBackup: NonNullable<Noun<AgentRow>["backup"]> = {
   }),
   restore,
 };
+
+/** The provider's agents and those of members end with their cluster's machines: another cluster makes its own. */
+export const isBoundAgent = (id: string, wanted: unknown): boolean =>
+  isMemberName(id) || (wanted as { readonly managed?: unknown } | null)?.managed === true;
 
 /** One that never joined has nothing to come back with. */
 function desiredOf({ key, profile, duty, reason, revoked }: AgentRow): Desired {
@@ -35,7 +39,7 @@ function restore(id: string, now: AgentRow | undefined, wanted: unknown): readon
   const decoded = decode(wanted);
   if (Result.isFailure(decoded)) return "the backup does not describe an agent";
   const desired = decoded.success;
-  if (now === undefined) return [AgentRestored.of(id, desired)];
+  if (now === undefined) return isBoundAgent(id, wanted) ? [] : [AgentRestored.of(id, desired)];
   if (desired.duty === "gone" || desired.revoked) return [];
   if (standingOf(now) !== "active" || now.duty === "shutting-down") return "it was revoked or has left, and has to join again";
   if (now.key !== desired.key) return "another box has this name now";

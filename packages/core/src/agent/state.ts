@@ -47,13 +47,22 @@ export const dueOf = ({ duty, since, left }: AgentRow): number | null =>
 
 const ifActive = (key: (row: AgentRow) => string) => (row: AgentRow) => (standingOf(row) === "active" ? [key(row)] : []);
 
+/** Members are called n1, n2, …, also those to come. */
+export const isMemberName = (name: string): boolean => /^n\d+$/.test(name);
+
+function managedKeys({ left, managed, revoked, duty }: AgentRow, id: string): readonly string[] {
+  if (left) return [];
+  if (!managed) return isMemberName(id) ? ["member"] : [];
+  return [revoked || duty === "shutting-down" ? "leaving" : "staying"];
+}
+
 export const agents: Table<AgentRow, "standing" | "contact" | "generation" | "managed"> = {
   name: "agent",
   indexes: {
     standing: (row) => [standingOf(row)],
     contact: ifActive((row) => row.contact),
     generation: ifActive((row) => String(row.report?.stamp.epoch.generation ?? 0)),
-    managed: (row) => (row.managed && row.duty !== "shutting-down" ? ["staying"] : []),
+    managed: managedKeys,
   },
   due: dueOf,
 };

@@ -26,6 +26,7 @@ const ofKey: Readonly<Record<string, Change>> = {
   "cloud.heal_after": "now",
   "cloud.load_balancer": "now",
   "security.cluster_secret": { never: "every certificate is signed by the key that is computed from it" },
+  "local.member_agents": "now",
   "aws.profile": "now",
   "aws.account": "now",
   "gcp.project": { never: "the members' machines are in it" },

@@ -5,6 +5,8 @@ import { providers } from "../kernel/grammar.ts";
 import { durationGrammar, parseDuration } from "./backup-settings.ts";
 import { key, orDefault, word } from "./key-doc.ts";
 
+const agentPort = " Agents must reach `node_port` + 1000 on the members.";
+
 /** Sizes that may be tried one after the other, and places that nodes are spread over. */
 const sizesMax = 8;
 const zonesMax = 16;
@@ -97,7 +99,7 @@ export const cloud = Schema.Struct({
   }),
   node_port: key(orDefault(between(...portRange), 7400), {
     type: "whole number",
-    doc: "The port of each node, for clients and for other members.",
+    doc: "The port of each node, for clients and for other members. Agents dial this port plus 1000.",
     rule: `${portRange[0]} to ${portRange[1]}`,
     example: "7400",
     default: "7400",
@@ -165,7 +167,7 @@ export const hetzner = Schema.Struct({
   }),
   firewalls: key(list(id, number), {
     type: "list of texts",
-    doc: "Existing firewalls. They must let the nodes, and whoever runs this command, reach `node_port`.",
+    doc: "Existing firewalls. They must let the nodes, and whoever runs this command, reach `node_port`." + agentPort,
     rule: `at most ${listMax} of them, each ${number}`,
     example: '["38"]',
     default: "none",
@@ -191,7 +193,7 @@ export const aws = Schema.Struct({
   }),
   security_groups: key(list(/^sg-[0-9a-f]{8,17}$/, "sg- and its hex digits"), {
     type: "list of texts",
-    doc: "Existing security groups. They must let the nodes, and whoever runs this command, reach `node_port`.",
+    doc: "Existing security groups. They must let the nodes, and whoever runs this command, reach `node_port`." + agentPort,
     rule: `at most ${listMax} of them, each sg- and its hex digits`,
     example: '["sg-0a1b2c3d4e5f60718"]',
     default: "the VPC's default group",
@@ -264,7 +266,9 @@ export const gcp = Schema.Struct({
   }),
   tags: key(list(gcpNamed, gcpName), {
     type: "list of texts",
-    doc: "Network tags of the nodes. Firewall rules for them must let the nodes, and whoever runs this command, reach `node_port`.",
+    doc:
+      "Network tags of the nodes. Firewall rules for them must let the nodes, and whoever runs this command, reach `node_port`." +
+      agentPort,
     rule: `at most ${listMax} of them, each ${gcpName}`,
     example: '["aether"]',
     default: "none",
@@ -315,7 +319,8 @@ export const azure = Schema.Struct({
   }),
   security_group: key(text(azureIdentified, azureId), {
     type: "text",
-    doc: "An existing network security group. It must let the nodes, and whoever runs this command, reach `node_port`.",
+    doc:
+      "An existing network security group. It must let the nodes, and whoever runs this command, reach `node_port`." + agentPort,
     rule: azureId,
     example: '"nodes"',
     default: "none: the subnet's",

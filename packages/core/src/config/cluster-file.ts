@@ -39,7 +39,7 @@ export interface ClusterConfiguration {
   readonly hosts?: HostsSettings;
   /** Never null in a cloud; elsewhere null means: one is generated. */
   readonly security: { readonly clusterSecret: Redacted.Redacted | null };
-  readonly local: { readonly basePort: number | null; readonly dataDir: string | null };
+  readonly local: { readonly basePort: number | null; readonly dataDir: string | null; readonly memberAgents?: true };
   readonly raft: RaftTiming;
   readonly history: { readonly keep: number };
   readonly backup: BackupSettings & { readonly remoteToken: Redacted.Redacted | null };
@@ -296,7 +296,11 @@ function configurationOf(file: ClusterFile, references: Readonly<Record<string, 
     security: { clusterSecret: secret === undefined ? null : Redacted.make(secret, { label: "cluster_secret" }) },
     machines: settingsOf(file),
     ...(file.cloud.provider === "hosts" ? { hosts: { inventory, nodePort, bundleUrl } } : {}),
-    local: { basePort: file.local.base_port ?? null, dataDir: file.local.data_dir ?? null },
+    local: {
+      basePort: file.local.base_port ?? null,
+      dataDir: file.local.data_dir ?? null,
+      ...(file.local.member_agents ? { memberAgents: true } : {}),
+    },
     raft: timingOf(file.raft),
     history: file.history,
     backup: {
@@ -322,7 +326,7 @@ export function redactConfiguration(c: ClusterConfiguration): Readonly<Record<st
     ...(c.machines === null ? { cloud: localCloud(c) } : storedSections(c.machines)),
     ...(c.hosts === undefined ? {} : { hosts: storedHosts(c.hosts, c.references) }),
     security: { cluster_secret: null },
-    local: { base_port: c.local.basePort, data_dir: c.local.dataDir },
+    local: { base_port: c.local.basePort, data_dir: c.local.dataDir, member_agents: c.local.memberAgents ?? null },
     raft: { tick_ms: c.raft.tickMs, election_ticks: c.raft.electionTicks, heartbeat_ticks: c.raft.heartbeatTicks },
     history: c.history,
     backup: {
@@ -339,7 +343,7 @@ export function redactConfiguration(c: ClusterConfiguration): Readonly<Record<st
   };
   const entries = Object.entries(plain).map(([section, keys]) => {
     const kept = Object.entries(keys).flatMap(([name, value]): [string, Plain][] => {
-      const isResolved = resolved.includes(section) && docOf([section, name])?.secret !== true;
+      const isResolved = (resolved.includes(section) || name === "member_agents") && docOf([section, name])?.secret !== true;
       const reference = isResolved ? undefined : c.references[`${section}.${name}`];
       const stored = reference ?? value;
       return stored === null ? [] : [[name, stored]];

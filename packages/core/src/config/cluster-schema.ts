@@ -75,6 +75,13 @@ const local = Schema.Struct({
     path: true,
     default: "a folder of the cluster's own under AETHER_HOME",
   }),
+  member_agents: key(orDefault(Schema.Boolean.annotate({ expected: "true or false" }), false), {
+    type: "true or false",
+    doc: "Whether each member is an agent too, in a second process.",
+    rule: "true or false",
+    example: "true",
+    default: "false",
+  }),
 });
 
 const raft = Schema.Struct({

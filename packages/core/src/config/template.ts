@@ -77,6 +77,7 @@ export function clusterFileTemplate({ provider, name, hosts = [] }: Template): s
     "cluster.size": entries.length < 3 ? "1" : "3",
     ...Object.fromEntries(first.map(([key, value]) => [`hosts.${key}`, value])),
     "cloud.provider": `"${provider}"`,
+    "local.member_agents": "true",
     ...(!isCloud(provider)
       ? {}
       : {

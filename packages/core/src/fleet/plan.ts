@@ -9,10 +9,13 @@ import { mayLive } from "../instance/transitions.ts";
 import type { Command } from "../kernel/command.ts";
 import type { Stored, World } from "../kernel/world.ts";
 import { isCloud } from "../kernel/grammar.ts";
-import { quorumWithout } from "../node/quorum.ts";
 import { ForgetNode } from "../node/commands.ts";
-import { hasJoined, members, type NodeRow } from "../node/state.ts";
+import { hasJoined, joinedMembers, members, type NodeRow } from "../node/state.ts";
 import { choosePlace } from "./place.ts";
+import { agentAddressOf } from "../agent-protocol/endpoint.ts";
+import { agents } from "../agent/state.ts";
+import { carriesAgent, isExpectedAgent } from "../instance/agent-machine.ts";
+import { lostSince, isStaying, nextToHeal } from "./heal.ts";
 
 export interface FleetSettings {
   /** In the order in which they are preferred; never empty. */
@@ -57,7 +60,7 @@ interface Known extends Subject {
 }
 
 export type Call =
-  | (Subject & { readonly call: "ensure"; readonly zone: string; readonly size: string })
+  | (Subject & { readonly call: "ensure"; readonly zone: string; readonly size: string } & Pick<InstanceRow, "agent">)
   | (Known & { readonly call: "stop" | "delete" })
   /** `dial`: whether its daemon is to be looked for as well. */
   | (Known & { readonly call: "look"; readonly dial?: boolean })
@@ -80,6 +83,9 @@ export const enrolledWithinMs = 1_800_000;
 export const joinedWithinMs = 600_000;
 /** When every place was tried and none had room. */
 export const roomAgainMs = 600_000;
+/** Agents wait while so many intents are open. An intent cannot be taken back, and a member's call would queue behind them all. */
+export const openIntentsMax = 32;
+const intentAgainMs = 5_000;
 
 export interface NodePlan {
   readonly node: string;
@@ -104,7 +110,7 @@ export function planNodes(
 ): readonly NodePlan[] {
   const { world } = facts;
   if (!managesInstances(world)) return [];
-  const named = names === "all" ? Array.from(world.all(instances), ({ id }) => id) : names;
+  const named = names === "all" ? allNames(world) : names;
   const others = named.filter((name) => world.get(members, name) === undefined).toSorted();
   const withMembers = names === "all" || others.length < named.length;
   const nodes = withMembers ? [...world.all(members)].toSorted((a, b) => (a.id < b.id ? -1 : 1)) : [];
@@ -113,44 +119,14 @@ export function planNodes(
   return [...nodes.map(({ id }) => id), ...others].map((name) => planner.plan(name));
 }
 
+const allNames = (world: World): readonly string[] => [
+  ...new Set([...world.all(instances), ...world.by(agents, "standing", "expected")].map(({ id }) => id)),
+];
+
 /** Until the cluster is ready, bootstrap makes the machines. */
 export function managesInstances(world: World): boolean {
   const cluster = theCluster(world)?.row;
   return cluster !== undefined && isCloud(cluster.provider) && cluster.state === "ready";
-}
-
-/** Since when it is lost, to this leader's knowledge, and has had its chance to come back. */
-const lostSince = ({ at }: Stored<NodeRow>, row: InstanceRow | undefined, leadingSince: number): number =>
-  Math.max(at, leadingSince, row?.state === "enrolled" ? row.since : 0);
-
-const isStaying = ({ left, duty }: NodeRow): boolean => !left && (duty === "joining" || duty === "on-duty");
-
-/**
- * The one node whose machine may be taken away or made anew although it was a member: whoever is halfway comes first. Null when there is
- * none, or when a quorum would not hold without it.
- */
-function nextToHeal(
-  { world, leadingSince }: FleetFacts,
-  nodes: readonly Stored<NodeRow>[],
-  healAfterMs: number,
-  now: number,
-): string | null {
-  const rowOf = (node: string): InstanceRow | undefined => world.get(instances, node)?.row;
-  const staying = nodes.filter(({ row }) => isStaying(row) && hasJoined(row));
-  const halfway = staying.find(({ id, row }) => {
-    const state = rowOf(id)?.state;
-    if (state === undefined) return false;
-    const isBack = state === "enrolled" && row.duty === "joining" && row.retired.length > 0 && row.contact !== "lost";
-    return isBack || (state !== "enrolled" && mayLive(state));
-  });
-  if (halfway !== undefined) return halfway.id;
-  const lost = staying.filter((node) => {
-    const row = rowOf(node.id);
-    const isLost = node.row.contact === "lost" && row !== undefined;
-    return isLost && now - lostSince(node, row, leadingSince) >= healAfterMs;
-  });
-  const begun = lost.find(({ id }) => rowOf(id)?.state !== "enrolled") ?? lost[0];
-  return begun !== undefined && quorumWithout(world, begun.id).holds ? begun.id : null;
 }
 
 class Planner {
@@ -163,7 +139,8 @@ class Planner {
   readonly #pace: number;
   readonly #windowMs: number;
   /** Machines in each zone, those included that are wanted in this plan. */
-  readonly #inZone = new Map<string, number>();
+  readonly #inZone = { zone: new Map<string, number>(), agentZone: new Map<string, number>() };
+  #openIntents: number;
   /** Of the node that is being planned for. */
   #nextAt = Infinity;
 
@@ -177,7 +154,9 @@ class Planner {
     const { pace = 1 } = settings;
     this.#windowMs = windowMs * pace;
     this.#pace = pace;
-    for (const zone of settings.zones) this.#inZone.set(zone, world.countBy(instances, "zone", zone));
+    this.#openIntents = world.countBy(instances, "state", "wanted");
+    for (const index of ["zone", "agentZone"] as const)
+      for (const zone of settings.zones) this.#inZone[index].set(zone, world.countBy(instances, index, zone));
   }
 
   plan(name: string): NodePlan {
@@ -186,8 +165,8 @@ class Planner {
     const { healAfterMs } = this.#settings;
     if (healAfterMs !== null && node?.row.contact === "lost")
       this.#reached(lostSince(node, row, this.#leadingSince) + healAfterMs);
-    const act = node === undefined ? row && this.#ofLeaving(row, "its node is forgotten") : this.#ofNode(node, row);
-    return { node: name, act: act ?? null, nextAt: this.#nextAt };
+    const act = node === undefined ? this.#ofAgent(name, row) : this.#ofNode(node, row);
+    return { node: name, act, nextAt: this.#nextAt };
   }
 
   /** Compare with the time through this, so that the plan says when to plan again. */
@@ -205,12 +184,33 @@ class Planner {
       case "accepted":
         return this.#ofAccepted(row);
       case "running":
-        return this.#ofRunning(row, node.row);
+        return this.#ofRunning(row, hasJoined(node.row) && node.row.contact !== "lost", node.row.member);
       case "enrolled":
         return this.#ofEnrolled(node, row);
       default:
         return this.#ofLeaving(row, row.why);
     }
+  }
+
+  /** Also of a name that no node has any more. A lost agent keeps its machine. */
+  #ofAgent(name: string, row: InstanceRow | undefined): Act | null {
+    const isExpected = isExpectedAgent(this.#world, name);
+    if (row === undefined || !mayLive(row.state)) return isExpected && row?.held !== true ? this.#wantAgent(name, row) : null;
+    if (!isExpected && !carriesAgent(this.#world, row))
+      return this.#ofLeaving(row, row.agent === undefined ? "its node is forgotten" : "its agent has left or is revoked");
+    if (row.state === "wanted") return ensure(row);
+    if (row.state === "accepted") return this.#ofAccepted(row);
+    if (row.state === "running") return this.#ofRunning(row, !isExpected, null);
+    return row.state === "enrolled" ? null : this.#ofLeaving(row, row.why);
+  }
+
+  #wantAgent(name: string, row: InstanceRow | undefined): Act | null {
+    if (this.#openIntents >= openIntentsMax) {
+      this.#nextAt = this.#now + intentAgainMs * this.#pace;
+      return null;
+    }
+    const join = joinedMembers(this.#world).map(({ address }) => agentAddressOf(address));
+    return this.#want(name, row, { why: "its agent is expected", agent: { join, hash: "" } });
   }
 
   /** Its row stays until the machine is gone, so that a restart of the whole cluster does not forget it. */
@@ -235,14 +235,19 @@ class Planner {
   #ofMissing({ id, row: node }: Stored<NodeRow>, row: InstanceRow | undefined): Act | null {
     if (!isStaying(node) || row?.held === true) return null;
     if (hasJoined(node) && (row === undefined || this.#healed !== id)) return null;
+    return this.#want(id, row, { why: hasJoined(node) ? "its machine was lost" : "it is joining and has no machine" });
+  }
+
+  #want(id: string, row: InstanceRow | undefined, intent: Pick<InstanceRow, "why" | "agent">): Act | null {
+    const inZone = this.#inZone[intent.agent === undefined ? "zone" : "agentZone"];
     const tried = row?.state === "refused" ? row.tried : [];
-    const place = choosePlace(this.#settings, tried, this.#inZone);
+    const place = choosePlace(this.#settings, tried, inZone);
     if (place === null && !this.#reached((row?.since ?? 0) + roomAgainMs)) return null;
-    const { zone, size } = place ?? choosePlace(this.#settings, [], this.#inZone) ?? this.#first();
-    this.#count(zone);
-    const why = hasJoined(node) ? "its machine was lost" : "it is joining and has no machine";
-    // The executor knows the digest of the specification, and fills it in.
-    return say(WantInstance.of(id, { attempt: (row?.attempt ?? 0) + 1, zone, size, spec: "", why }));
+    const { zone, size } = place ?? choosePlace(this.#settings, [], inZone) ?? this.#first();
+    inZone.set(zone, (inZone.get(zone) ?? 0) + 1);
+    this.#openIntents += 1;
+    // The executor knows the digest of the specification and the hash of an agent's token, and fills them in.
+    return say(WantInstance.of(id, { attempt: (row?.attempt ?? 0) + 1, zone, size, spec: "", ...intent }));
   }
 
   #ofAccepted(row: InstanceRow): Act | null {
@@ -259,28 +264,20 @@ class Planner {
     return this.#look(row, lookEvery(this.#now - since) * this.#pace);
   }
 
-  #ofRunning(row: InstanceRow, node: NodeRow): Act | null {
+  /** `member` is null for an agent: nobody enrols it, it joins by itself. */
+  #ofRunning(row: InstanceRow, hasCome: boolean, member: number | null): Act | null {
     const { node: id, attempt, id: instance, address } = row;
     if (instance === null || address === null) throw new Error(`the instance of ${id} runs and has no name or address`);
     // it was enrolled and has come, though nobody was left to record that
-    if (hasJoined(node) && node.contact !== "lost") return say(RecordInstance.of(id, { attempt, step: "enrolled", instance }));
+    if (hasCome) return say(RecordInstance.of(id, { attempt, step: "enrolled", instance }));
     if (this.#isGone(row)) return gone(row, "it ended before it was enrolled");
     const observation = this.#observationOf(row);
     const remove = (why: string): Act => say(RemoveInstance.of(id, { attempt, instance, why }));
     if (observation?.state === "failed" || observation?.state === "stopped")
       return remove(`it is ${observation.state} and was never enrolled`);
     if (this.#hasWaited(row, enrolledWithinMs)) return remove(`it was not enrolled within ${enrolledWithinMs / 60_000} minutes`);
-    return (
-      this.#look(row, lookEnrollingMs * this.#pace) ?? {
-        do: "call",
-        call: "enrol",
-        node: id,
-        attempt,
-        instance,
-        address,
-        member: node.member,
-      }
-    );
+    const look = this.#look(row, lookEnrollingMs * this.#pace);
+    return look ?? (member === null ? null : { do: "call", call: "enrol", node: id, attempt, instance, address, member });
   }
 
   #ofEnrolled({ id, row: node }: Stored<NodeRow>, row: InstanceRow): Act | null {
@@ -307,10 +304,6 @@ class Planner {
   /** Whether this leader has had so long to bring the row further. */
   #hasWaited({ since }: InstanceRow, ms: number): boolean {
     return this.#reached(Math.max(since, this.#leadingSince) + ms);
-  }
-
-  #count(zone: string): void {
-    this.#inZone.set(zone, (this.#inZone.get(zone) ?? 0) + 1);
   }
 
   /** What was seen of the machine that the row is about. */
@@ -345,4 +338,12 @@ class Planner {
 
 const say = (command: Command): Act => ({ do: "say", command });
 const gone = ({ node, attempt }: InstanceRow, how: string): Act => say(RecordGone.of(node, { attempt, how }));
-const ensure = ({ node, attempt, zone, size }: InstanceRow): Act => ({ do: "call", call: "ensure", node, attempt, zone, size });
+const ensure = ({ node, attempt, zone, size, agent }: InstanceRow): Act => ({
+  do: "call",
+  call: "ensure",
+  node,
+  attempt,
+  zone,
+  size,
+  ...(agent && { agent }),
+});

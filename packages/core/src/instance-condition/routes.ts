@@ -1,11 +1,12 @@
 /** The route of cloud machines. Times are Unix milliseconds. */
 import * as Schema from "effect/Schema";
 import { instances } from "../instance/state.ts";
-import { instanceStates } from "../instance/transitions.ts";
+import { instanceStates, mayLive } from "../instance/transitions.ts";
 import { consistency, Count } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
 import { areas } from "./events.ts";
 import { conditionsOf } from "./state.ts";
+import { isExpectedAgent } from "../instance/agent-machine.ts";
 
 const Text = Schema.String;
 /** Of a vendor's refusal; code and requestId are "" where it gave none. */
@@ -29,6 +30,8 @@ export const InstanceAnswer = Schema.Struct({
   fault: Schema.NullOr(Schema.Struct(fault)),
   /** Nothing is tried until an operator says so. */
   held: Schema.Boolean,
+  /** Only of the machines of agents. */
+  agent: Schema.optionalKey(Schema.Struct({ join: Schema.Array(Text), hash: Text })),
   version: Count,
   index: Count,
   at: Count,
@@ -44,7 +47,7 @@ const Targets = Schema.Struct({
 
 export const InstancesAnswer = Schema.Struct({
   index: Count,
-  /** By node; those that are gone too, until a node of that name gets another. */
+  /** By node; those that are gone too, until a node of that name gets another. Of agents: while they are expected. */
   instances: Schema.Array(InstanceAnswer),
   /** What stands in the leader's way, besides the faults of single instances. */
   troubles: Schema.Array(Schema.Struct({ area: Schema.Literals(areas), ...fault })),
@@ -62,7 +65,9 @@ export const fleetRoutes = routeGroup("instances", "Machines, as the leader want
     query: consistency,
     success: InstancesAnswer,
     read: (world, request) => {
-      const rows = [...world.all(instances)].toSorted((a, b) => (a.id < b.id ? -1 : 1));
+      const rows = [...world.all(instances)]
+        .filter(({ id, row }) => row.agent === undefined || mayLive(row.state) || isExpectedAgent(world, id))
+        .toSorted((a, b) => (a.id < b.id ? -1 : 1));
       const shown = rows.map(({ row, version, index, at }) => ({ ...row, version, index, at }));
       return { index: request.index, instances: shown, ...conditionsOf(world) };
     },

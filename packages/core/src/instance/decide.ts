@@ -9,6 +9,7 @@ import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { instances, waits, type InstanceRow } from "./state.ts";
 import { mayLive, stateAfter, type InstanceState } from "./transitions.ts";
+import { carriesAgent, isExpectedAgent, tokenCreated, tokenWithdrawn } from "./agent-machine.ts";
 
 const nothing: Decision = { events: [] };
 const rowOf = (world: World, node: string): InstanceRow | undefined => world.get(instances, node)?.row;
@@ -22,18 +23,23 @@ function current(world: World, { id, attempt }: { readonly id: string; readonly 
   return reject("stale", `node ${id} is at attempt ${row.attempt}, not ${attempt}`, "read the instance's row again");
 }
 
-/** The event if the table allows it; nothing when the state is one of `already`. */
-function step(row: InstanceRow, event: DomainEvent, already: readonly InstanceState[] = []): Decision {
+/** The event and `more` if the table allows it; nothing when the state is one of `already`. */
+function step(
+  row: InstanceRow,
+  event: DomainEvent,
+  already: readonly InstanceState[] = [],
+  more: readonly DomainEvent[] = [],
+): Decision {
   if (already.includes(row.state)) return nothing;
-  if (stateAfter(row.state, event.type) !== undefined) return { events: [event] };
+  if (stateAfter(row.state, event.type) !== undefined) return { events: [event, ...more] };
   const message = `the instance of ${row.node} is ${row.state}: ${event.type} is not possible`;
   return reject("illegal_transition", message, "read the instance's row again");
 }
 
 /** The cloud that the cluster is in, or the refusal. */
-function cloudOf(world: World, node: string): Exclude<Provider, "local"> | Rejection {
+function cloudOf(world: World, node: string, isAgent = false): Exclude<Provider, "local"> | Rejection {
   const cluster = theCluster(world);
-  if (cluster === undefined || nodeOf(world, node) === undefined)
+  if (cluster === undefined || (isAgent ? !isExpectedAgent(world, node) : nodeOf(world, node) === undefined))
     return reject("not_found", `there is no node ${node}`, "aether node list shows those there are");
   const { provider } = cluster.row;
   if (isCloud(provider)) return provider;
@@ -46,19 +52,21 @@ function cloudOf(world: World, node: string): Exclude<Provider, "local"> | Rejec
   );
 }
 
-export function decideWant(world: World, command: typeof commands.WantInstance.Type): Decision {
-  const { id, attempt, zone, size, spec, why } = command;
-  const provider = cloudOf(world, id);
+export function decideWant(world: World, command: typeof commands.WantInstance.Type, context?: DecideContext): Decision {
+  const { id, attempt, zone, size, spec, why, agent } = command;
+  const provider = cloudOf(world, id, agent !== undefined);
   if (typeof provider !== "string") return provider;
   const node = nodeOf(world, id);
-  if (node === undefined || node.left || (node.duty !== "joining" && node.duty !== "on-duty"))
+  if (node !== undefined && (node.left || (node.duty !== "joining" && node.duty !== "on-duty")))
     return reject("conflict", `node ${id} is on its way out`, "it needs no machine any more");
   const row = rowOf(world, id);
   if (row !== undefined && row.attempt === attempt && row.state === "wanted" && row.spec === spec) return nothing;
   const message = taken(row, attempt);
   if (message !== null) return reject("stale", message, "read the instance's row again");
   if (row?.held === true) return reject("conflict", `node ${id} waits for an operator`, `aether node retry ${id}`);
-  return { events: [events.InstanceWanted.of(id, { attempt, zone, size, spec, why, provider })] };
+  const intent = { attempt, zone, size, spec, why, provider };
+  if (agent === undefined) return { events: [events.InstanceWanted.of(id, intent)] };
+  return { events: [events.InstanceWanted.of(id, { ...intent, agent }), tokenCreated(id, agent.hash, context?.at ?? 0)] };
 }
 
 /** Why there can be no new machine of this attempt, or null. */
@@ -104,7 +112,12 @@ export function decideRefuse(world: World, command: typeof commands.RefuseInstan
   if ("rejected" in row) return row;
   const { id, attempt, tag, code, requestId, message } = command;
   const elsewhere = command.elsewhere === true ? { elsewhere: true as const } : {};
-  return step(row, events.InstanceRefused.of(id, { attempt, tag, code, requestId, message, ...elsewhere }), ["refused"]);
+  return step(
+    row,
+    events.InstanceRefused.of(id, { attempt, tag, code, requestId, message, ...elsewhere }),
+    ["refused"],
+    tokenWithdrawn(world, row),
+  );
 }
 
 /** Nothing waits: nothing changes. */
@@ -133,7 +146,9 @@ export function decideRemove(world: World, command: typeof commands.RemoveInstan
   const { id, attempt, instance, why } = command;
   if (row.id !== null && row.id !== instance)
     return reject("conflict", `attempt ${attempt} of ${id} is ${row.id}, not ${instance}`, "only what the row names is removed");
-  return step(row, events.InstanceRemovalWanted.of(id, { attempt, instance, why }), ["removing"]);
+  if (row.state === "running" && carriesAgent(world, row))
+    return reject("stale", `${id} has joined meanwhile`, "its machine stays");
+  return step(row, events.InstanceRemovalWanted.of(id, { attempt, instance, why }), ["removing"], tokenWithdrawn(world, row));
 }
 
 export function decideGone(world: World, command: typeof commands.RecordGone.Type): Decision {
@@ -141,8 +156,9 @@ export function decideGone(world: World, command: typeof commands.RecordGone.Typ
   if ("rejected" in row) return row;
   const { id, attempt, how } = command;
   const node = nodeOf(world, id);
-  const failedAttempts = node === undefined || node.left || hasJoined(node) ? 0 : row.fruitless + 1;
-  return step(row, events.InstanceGone.of(id, { attempt, how, fruitless: failedAttempts }), ["gone"]);
+  const isAwaited = node === undefined ? isExpectedAgent(world, id) : !node.left && !hasJoined(node);
+  const failedAttempts = isAwaited ? row.fruitless + 1 : 0;
+  return step(row, events.InstanceGone.of(id, { attempt, how, fruitless: failedAttempts }), ["gone"], tokenWithdrawn(world, row));
 }
 
 export const instanceRules = [

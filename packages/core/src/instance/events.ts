@@ -1,7 +1,7 @@
 /** What happens to the machines of nodes. `attempt` counts those that were ever wanted for a node of this name; it only grows. */
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
-import { Address, between, ProviderName, diagnostic, text } from "../kernel/fields.ts";
+import { Address, between, hex, ProviderName, diagnostic, text } from "../kernel/fields.ts";
 
 export const attemptMax = 1_000_000;
 const attempt = between(1, attemptMax);
@@ -10,6 +10,10 @@ const place = { zone: text(64), size: text(64) } as const;
 const instance = text(512);
 const why = diagnostic(512);
 
+/** What an agent's user data is made from, so that a later leader sends the same: the members' addresses, and the hash of its token. */
+export const AgentJoin = Schema.Struct({ join: Schema.Array(Address).check(Schema.isMaxLength(64)), hash: hex(64, 64) });
+export type AgentJoin = typeof AgentJoin.Type;
+
 export const wanted = {
   attempt,
   /** "" where the region has only one place. */
@@ -17,6 +21,8 @@ export const wanted = {
   /** Digest of all that is asked for, so that a later leader notices when it would ask for something else. */
   spec: text(128),
   why,
+  /** Only of an agent's machine, and so never below feature level 3. */
+  agent: Schema.optionalKey(AgentJoin),
 } as const;
 /** Intent: from here on the vendor may have it. */
 export const InstanceWanted = defineEvent({

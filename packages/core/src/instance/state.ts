@@ -2,7 +2,7 @@
 import type { EventContext } from "../kernel/event.ts";
 import type { Provider } from "../kernel/grammar.ts";
 import type { Table } from "../kernel/world.ts";
-import type { InstanceAdopted, InstanceEvent, InstanceWanted } from "./events.ts";
+import type { AgentJoin, InstanceAdopted, InstanceEvent, InstanceWanted } from "./events.ts";
 import { mayLive, stateAfter, type InstanceState } from "./transitions.ts";
 
 /** A place that had no room. */
@@ -49,13 +49,17 @@ export interface InstanceRow {
   readonly fault: InstanceFault | null;
   /** It needs an operator: nothing is tried until one says so. */
   readonly held: boolean;
+  /** Absent from the machines of members. */
+  readonly agent?: AgentJoin;
 }
 
-/** `zone` finds only machines that may exist. */
-export const instances: Table<InstanceRow, "zone" | "vendorId"> = {
+/** `zone` and `agentZone` find the machines of members and of agents that may exist: each kind is spread by itself. */
+export const instances: Table<InstanceRow, "zone" | "agentZone" | "state" | "vendorId"> = {
   name: "instance",
   indexes: {
-    zone: (row) => (mayLive(row.state) ? [row.zone] : []),
+    zone: (row) => (mayLive(row.state) && row.agent === undefined ? [row.zone] : []),
+    agentZone: (row) => (mayLive(row.state) && row.agent !== undefined ? [row.zone] : []),
+    state: (row) => [row.state],
     vendorId: (row) => (row.id === null ? [] : [row.id]),
   },
 };
@@ -100,6 +104,7 @@ function begun(
     fruitless: isAdopted ? 0 : (row?.fruitless ?? 0),
     fault: null,
     held: false,
+    ...(isAdopted || event.agent === undefined ? {} : { agent: event.agent }),
   };
 }
 

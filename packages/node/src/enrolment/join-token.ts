@@ -12,12 +12,18 @@ export interface JoinTokenFor {
   readonly attempt: number;
 }
 
-const salt = "aether/ticket/v1";
-
 /** HKDF-SHA256 (RFC 5869) of the cluster secret: 32 bytes as 43 characters of base64url. Throws a RangeError on an empty secret. */
-export function deriveJoinToken(clusterSecret: Redacted, { clusterId, node, attempt }: JoinTokenFor): Redacted {
+export function deriveJoinToken(clusterSecret: Redacted, who: JoinTokenFor): Redacted {
+  return redact(derive(clusterSecret, "aether/ticket/v1", who).toString("base64url"));
+}
+
+/** The secret part of an agent's token: 32 hex digits. Its own salt keeps it from telling a member's join token. */
+export const deriveAgentSecret = (clusterSecret: Redacted, who: JoinTokenFor): Redacted =>
+  redact(derive(clusterSecret, "aether/agent-token/v1", who).toString("hex", 0, 16));
+
+function derive(clusterSecret: Redacted, salt: string, { clusterId, node, attempt }: JoinTokenFor): Buffer {
   const secret = reveal(clusterSecret);
   if (secret.length === 0) throw new RangeError("a join token needs a cluster secret");
   const info = JSON.stringify([clusterId, node, attempt]);
-  return redact(Buffer.from(hkdfSync("sha256", secret, salt, info, 32)).toString("base64url"));
+  return Buffer.from(hkdfSync("sha256", secret, salt, info, 32));
 }

@@ -1,15 +1,16 @@
 /** What a provisioner of nodes says of each: the machine to ask the vendor for, and what the node gets once it stands. */
 import { withoutUnsetKeys } from "@aether/core/config/backup-settings";
 import type { NodeFile } from "@aether/core/config/node-file";
-import { nodeLabels } from "@aether/cloud/labels";
+import { agentLabels, nodeLabels } from "@aether/cloud/labels";
 import type { InstanceSpec, MachineSpec } from "@aether/cloud/provider";
-import { value as reveal, type Redacted } from "effect/Redacted";
+import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
+import { makeToken } from "../agent/keys.ts";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";
 import { certificateFingerprint, type JoinFile } from "./join-file.ts";
 import type { JoinBundle, SecretFiles } from "./join-bundle.ts";
 import { parseBundleUrl } from "./start-script.ts";
-import { deriveJoinToken } from "./join-token.ts";
-import { userDataFor } from "./user-data.ts";
+import { deriveAgentSecret, deriveJoinToken } from "./join-token.ts";
+import { agentCloudConfig, userDataFor, userDataOf } from "./user-data.ts";
 
 type Encoded = typeof NodeFile.Encoded;
 
@@ -33,10 +34,17 @@ export interface Place {
   readonly size: string;
 }
 
+interface Attempt {
+  readonly node: string;
+  readonly attempt: number;
+}
+
 export interface Joins {
-  readonly joinFileOf: (who: { readonly node: string; readonly attempt: number }) => JoinFile;
+  readonly joinFileOf: (who: Attempt) => JoinFile;
   /** The same for the same node, attempt and place, from whichever process: so the provider finds it again. */
-  readonly specOf: (who: { readonly node: string; readonly attempt: number } & Place) => InstanceSpec;
+  readonly specOf: (who: Attempt & Place & { readonly agent?: { readonly join: readonly string[] } }) => InstanceSpec;
+  /** Of the token in the user data of an agent's machine. */
+  readonly agentTokenHash: (who: Attempt) => string;
   /** `advertise`: "host:port" as the provider showed it; `seeds`: all nodes to begin with, or those that run. */
   readonly identityOf: (who: {
     readonly node: string;
@@ -63,16 +71,22 @@ export async function makeJoins(g: JoinsGiven): Promise<Joins> {
     caFingerprint,
     token: deriveJoinToken(g.secret, { clusterId: g.cluster.id, node, attempt }),
   });
+  const agentToken = (who: Attempt) =>
+    makeToken(g.cluster.id, ca.certificate, reveal(deriveAgentSecret(g.secret, { ...who, clusterId: g.cluster.id })));
   return {
     joinFileOf,
-    specOf: ({ node, attempt, zone, size }) => ({
-      key: { cluster: g.cluster.name, node, attempt },
-      name: node,
-      address: `*:${g.settings.nodePort}`,
-      ...(g.machineOf === undefined ? {} : { machine: g.machineOf({ zone, size }) }),
-      labels: nodeLabels(g.cluster, node),
-      userData: userDataFor(joinFileOf({ node, attempt }), bundle),
-    }),
+    agentTokenHash: (who) => agentToken(who).hash,
+    specOf: ({ node, attempt, zone, size, agent }) => {
+      const named = { key: { cluster: g.cluster.name, node, attempt }, name: node, address: `*:${g.settings.nodePort}` };
+      const machine = g.machineOf?.({ zone, size });
+      if (agent === undefined) {
+        const userData = userDataFor(joinFileOf({ node, attempt }), bundle);
+        return { ...named, ...(machine && { machine }), labels: nodeLabels(g.cluster, node), userData };
+      }
+const token = redact(agentToken({ node, attempt }).text);
+const userData = userDataOf(agentCloudConfig({ name: node, join: agent.join, token }, bundle));
+      return { ...named, ...(machine && { machine: agentMachine(machine) }), labels: agentLabels(g.cluster, node), userData };
+    },
     identityOf: ({ node, member, advertise, seeds }) => ({
       configuration: {
         cluster: g.cluster,
@@ -89,6 +103,9 @@ export async function makeJoins(g: JoinsGiven): Promise<Joins> {
     }),
   };
 }
+
+/** The members' identity at the vendor can read the cluster secret. Their placement group has room for few machines. */
+const agentMachine = ({ identity: _identity, placementGroup: _group, ...machine }: MachineSpec): MachineSpec => machine;
 
 function certify(ca: ClusterCa, clusterId: string, node: string, advertise: string, publicKey: string): Promise<string> {
   const host = advertise.replace(/:\d+$/, "").replaceAll(/[[\]]/g, "");

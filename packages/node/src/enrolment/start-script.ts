@@ -8,6 +8,9 @@ export interface Bundle {
   readonly sha256: string;
 }
 
+/** A member by the version of its join file, or an agent. */
+export type StartAs = JoinFileVersion | "agent";
+
 const grammar = /^((?:https:\/\/|http:\/\/(?:127(?:\.\d{1,3}){3}|localhost|\[::1\])[:/])[!-"$-~]{1,1900})#sha256=([0-9a-f]{64})$/;
 
 /** `https://HOST/NAME#sha256=HEX` taken apart; http only on loopback, where nobody stands between. Null when it is no such line. */
@@ -20,6 +23,7 @@ export const paths = {
   join: "/etc/aether/join.json",
   /** The join file of version 1. */
   birth: "/etc/aether/birth.json",
+  agentEnvironment: "/etc/aether/agent.env",
   script: "/etc/aether/start.sh",
   unit: "/etc/systemd/system/aetherd.service",
   home: "/opt/aether",
@@ -40,7 +44,7 @@ export const bundleMark = ".sha256";
  * machine whose first start was cut short goes on at the next. Under AETHER_ROOT, for tests, all paths are below that folder and no user is
  * made. AETHER_RETRY_S: seconds between two tries to fetch.
  */
-export const startScript = (bundle: Bundle | null, version: JoinFileVersion = 1): string => `#!/bin/sh
+export const startScript = (bundle: Bundle | null, as: StartAs = 1): string => `#!/bin/sh
 set -eu
 umask 022
 root=\${AETHER_ROOT:-}
@@ -95,8 +99,7 @@ if [ "\${1:-}" = bundle ]; then
 fi
 if [ -z "$root" ]; then
   id aether >/dev/null 2>&1 || useradd --system --home-dir ${paths.state} --shell /usr/sbin/nologin aether
-  chown aether "$root${joinFileNames[version].path}"
-fi
+${as === "agent" ? "" : `  chown aether "$root${joinFileNames[as].path}"\n`}fi
 systemctl daemon-reload
 systemctl enable aetherd.service
 systemctl start --no-block aetherd.service
@@ -107,7 +110,11 @@ const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
 export const aetherdLine = (nodeOptions: readonly string[]): string =>
   [`${paths.home}/bin/node`, ...nodeOptions, `${paths.home}/aetherd.js`].join(" ");
 
-export const unit = (nodeOptions: readonly string[], version: JoinFileVersion = 1): string => `[Unit]
+/** An agent's environment file stays root's, because ExecStartPre runs as root with it. */
+const startedWith = (as: StartAs): string =>
+  as === "agent" ? `agent\nEnvironmentFile=${paths.agentEnvironment}` : `${joinFileNames[as].option} ${joinFileNames[as].path}`;
+
+export const unit = (nodeOptions: readonly string[], as: StartAs = 1): string => `[Unit]
 Description=Aether node
 Wants=network-online.target
 After=network-online.target
@@ -115,7 +122,7 @@ After=network-online.target
 [Service]
 User=aether
 ExecStartPre=+/bin/sh ${paths.script} bundle
-ExecStart=${aetherdLine(nodeOptions)} ${joinFileNames[version].option} ${joinFileNames[version].path}
+ExecStart=${aetherdLine(nodeOptions)} ${startedWith(as)}
 StateDirectory=aether
 StateDirectoryMode=0700
 TimeoutStartSec=3h

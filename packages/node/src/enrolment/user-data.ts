@@ -6,7 +6,7 @@ import { make as redact, value as reveal, type Redacted } from "effect/Redacted"
 import * as Schema from "effect/Schema";
 import { daemonNodeOptions } from "../process/node-options.ts";
 import { joinFileText, type JoinFile, type JoinFileVersion } from "./join-file.ts";
-import { joinFileNames, paths, startScript, unit, type Bundle } from "./start-script.ts";
+import { joinFileNames, paths, startScript, unit, type Bundle, type StartAs } from "./start-script.ts";
 
 const head = "#cloud-config\n";
 
@@ -15,13 +15,31 @@ const head = "#cloud-config\n";
  * know an attempt by its digest. The join file is of version 1, because the machine's aetherd may be of any release.
  */
 export const userDataFor = (joinFile: JoinFile, bundle: Bundle | null): Redacted =>
-  redact(head + ascii(JSON.stringify(cloudConfigFor(joinFile, bundle, 1))) + "\n");
+  userDataOf(cloudConfigFor(joinFile, bundle, 1));
 
-export function cloudConfigFor(joinFile: JoinFile, bundle: Bundle | null, version: JoinFileVersion): CloudConfig {
+export const userDataOf = (config: CloudConfig): Redacted => redact(head + ascii(JSON.stringify(config)) + "\n");
+
+export const cloudConfigFor = (joinFile: JoinFile, bundle: Bundle | null, version: JoinFileVersion): CloudConfig =>
+  cloudConfig(version, joinFileNames[version].path, joinFileText(joinFile, version), bundle);
+
+export interface AgentStart {
+  readonly name: string;
+  /** Members' addresses for agents. */
+  readonly join: readonly string[];
+  readonly token: Redacted;
+}
+
+/** Makes an agent, which joins by itself. */
+export function agentCloudConfig({ name, join, token }: AgentStart, bundle: Bundle | null): CloudConfig {
+  const environment = `AETHER_NODE_NAME=${name}\nAETHER_JOIN=${join.join(",")}\nAETHER_TOKEN=${reveal(token)}\n`;
+  return cloudConfig("agent", paths.agentEnvironment, environment, bundle);
+}
+
+function cloudConfig(as: StartAs, path: string, content: string, bundle: Bundle | null): CloudConfig {
   const files = [
-    { path: joinFileNames[version].path, permissions: "0600", content: joinFileText(joinFile, version) },
-    { path: paths.script, permissions: "0755", content: startScript(bundle, version) },
-    { path: paths.unit, permissions: "0644", content: unit(daemonNodeOptions, version) },
+    { path, permissions: "0600", content },
+    { path: paths.script, permissions: "0755", content: startScript(bundle, as) },
+    { path: paths.unit, permissions: "0644", content: unit(daemonNodeOptions, as) },
   ];
   return { write_files: files, runcmd: [["sh", paths.script]] };
 }

@@ -1,4 +1,4 @@
-/** Keeps the nodes on duty behind the load balancer that `[cloud] load_balancer` names, and leaves its other members alone. */
+/** Keeps the members on duty, and no agents, behind the load balancer that `[cloud] load_balancer` names, and leaves its other targets alone. */
 import { clusterLabels } from "@aether/cloud/labels";
 import type { InstanceId, LoadBalancers, ProviderName } from "@aether/cloud/provider";
 import { RecordTargets, WantTargets } from "@aether/core/instance-condition/commands";

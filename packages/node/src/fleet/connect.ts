@@ -110,6 +110,7 @@ function cloudOf(p: ConnectParts, settings: CloudSettings, provider: CloudProvid
   return {
     settings: { ...places, healAfterMs: settings.healAfterMs, pace },
     specDigest: (who) => specDigest(joins.specOf(who)),
+    agentTokenHash: joins.agentTokenHash,
     call: (call, signal) => makeCall(parts, call, signal),
     tasks: [makeOrphanScan({ cluster, world, compute: provider.compute, now }), ...balancer],
   };

@@ -135,7 +135,14 @@ describe("a member that leads in a cloud", () => {
     }
     const call = vi.fn<CloudConnection["call"]>(() => Promise.resolve(later(null)));
     const places = { zones: ["fsn1"], sizes: ["cx23"], healAfterMs: null };
-    const cloud = { settings: places, specDigest: () => "", call, tasks: [], close: () => Promise.resolve() };
+    const cloud = {
+      settings: places,
+      specDigest: () => "",
+      agentTokenHash: () => "",
+      call,
+      tasks: [],
+      close: () => Promise.resolve(),
+    };
     const runner = await start({ connect: () => Promise.resolve(cloud), onChange: () => () => undefined });
     const [get, all] = [vi.spyOn(bench.world, "get"), vi.spyOn(bench.world, "all")];
     await timers.advance(300_000);

@@ -9,6 +9,7 @@ import { WantInstance } from "@aether/core/instance/commands";
 import { instances, type InstanceRow } from "@aether/core/instance/state";
 import type { Command } from "@aether/core/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
+import { agents } from "@aether/core/agent/state";
 import { members } from "@aether/core/node/state";
 import type { Log } from "../process/log.ts";
 import { BackOff } from "../runner/back-off.ts";
@@ -31,7 +32,9 @@ export interface PeriodicTask {
 export interface Cloud {
   readonly settings: FleetSettings;
   /** Digest of all that the vendor would be asked for. */
-  readonly specDigest: (who: Pick<InstanceRow, "node" | "attempt" | "zone" | "size">) => string;
+  readonly specDigest: (who: Pick<InstanceRow, "node" | "attempt" | "zone" | "size" | "agent">) => string;
+  /** Of the token in an agent's user data. */
+  readonly agentTokenHash: (who: Pick<InstanceRow, "node" | "attempt">) => string;
   readonly call: (call: Call, signal: AbortSignal) => Promise<Outcome>;
   readonly tasks: readonly PeriodicTask[];
 }
@@ -47,7 +50,7 @@ export interface ExecutorParts extends ControllerContext {
 }
 
 /** The nouns whose ids are names of nodes that may have an instance. */
-export const plannedNouns = [members.name, instances.name];
+export const plannedNouns = [members.name, agents.name, instances.name];
 /** Calls to the vendor at once. */
 export const atOnce = 4;
 const refusedMs = [500, 10_000] as const;
@@ -138,8 +141,10 @@ export class FleetExecutor {
 
   #withSpec(command: Command): Command {
     if (command.type !== WantInstance.type) return command;
-    const { id: node, attempt, zone, size, why } = command as typeof WantInstance.Type;
-    return WantInstance.of(node, { attempt, zone, size, spec: this.#p.cloud.specDigest({ node, attempt, zone, size }), why });
+    const { cloud } = this.#p;
+    const { id: node, attempt, zone, size, why, agent } = command as typeof WantInstance.Type;
+    const machine = { attempt, zone, size, ...(agent && { agent: { ...agent, hash: cloud.agentTokenHash({ node, attempt }) } }) };
+    return WantInstance.of(node, { ...machine, spec: cloud.specDigest({ node, ...machine }), why });
   }
 
   async #submitPlanned(command: Command): Promise<void> {

@@ -79,6 +79,21 @@ describe("the load balancer", () => {
     expect([behind(), intents()]).toEqual([ids("n1", "n2", "n3"), 3]);
   });
 
+  it("holds no agent on duty, and loses one that was put in", async () => {
+    const { world, fake, behind, ids, balancer } = await balanced();
+    const executor = world.executor(1);
+    world.say({ type: "ScaleAgents", id: cluster.name, count: 1 });
+    await looks(world, executor, 20);
+    world.joinAgent("a1");
+    await looks(world, executor, 3);
+    expect([world.rowOf("a1")?.state, behind()]).toEqual(["enrolled", ids("n1", "n2", "n3")]);
+    const front = fake.balancers.get(balancer);
+    if (front === undefined) throw new Error("it was made");
+    front.targets = [...front.targets, { type: "server", server: { id: Number(world.rowOf("a1")?.id) }, use_private_ip: false }];
+    await looks(world, executor, 3, lookEveryMs);
+    expect(behind()).toEqual(ids("n1", "n2", "n3"));
+  });
+
   it("gets back who was taken out behind its back, and keeps who is not ours", async () => {
     const { world, fake, behind, ids, intents, balancer, vendorWorld } = await balanced();
     const executor = world.executor(1);

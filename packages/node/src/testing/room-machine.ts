@@ -1,9 +1,10 @@
 /** One machine of the machine room: its disk, its address, and what runs on it. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { mkdir, open, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { parseEnv } from "node:util";
 import { make as redact } from "effect/Redacted";
 import { bundleMark, paths } from "../enrolment/start-script.ts";
 import { readUserData } from "../enrolment/user-data.ts";
@@ -127,7 +128,8 @@ export class RoomMachine {
     await mkdir(state, { recursive: true, mode: 0o700 });
     const log = await open(this.logFile, "a");
     const [program = "", ...args] = unit.command.map((word) => this.#onDisk(word));
-    const env = { ...this.#environment(), AETHER_BIND: this.address, STATE_DIRECTORY: state };
+    const given = parseEnv(unit.environmentFiles.map((path) => readFileSync(join(this.root, path), "utf8")).join("\n"));
+    const env = { ...this.#environment(), ...given, AETHER_BIND: this.address, STATE_DIRECTORY: state };
     const daemon = spawn(program, args, { cwd: this.root, env, detached: true, stdio: ["ignore", log.fd, log.fd] });
     daemon.once("error", (error) => void this.#say(`cannot start ${program}: ${error.message}`));
     daemon.once("exit", (code, signal) => {

@@ -4,6 +4,7 @@ export interface UnitFile {
   /** Command lines, each split at its spaces, without systemd's prefixes. */
   readonly before: readonly (readonly string[])[];
   readonly command: readonly string[];
+  readonly environmentFiles: readonly string[];
   /** Below /var/lib. */
   readonly stateDirectory: string | null;
   readonly restart: { readonly onFailure: boolean; readonly afterMs: number; readonly notOn: ReadonlySet<number> };
@@ -21,6 +22,7 @@ export function parseUnit(text: string): UnitFile {
   return {
     before: all("ExecStartPre").map(words),
     command: words(command),
+    environmentFiles: all("EnvironmentFile"),
     stateDirectory: all("StateDirectory").at(-1) ?? null,
     restart: {
       onFailure: last("Restart", "no") === "on-failure",

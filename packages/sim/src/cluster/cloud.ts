@@ -5,6 +5,7 @@
 import type { CloudError, Instance, InstanceId, InstanceSpec, InstanceState } from "@aether/cloud/provider";
 import { AdoptInstance } from "@aether/core/instance/commands";
 import type { Command } from "@aether/core/kernel/command";
+import { secretHash } from "@aether/node/agent/keys";
 import { makeCall, placesBeside, type CallParts } from "@aether/node/fleet/calls";
 import type { CloudPort } from "@aether/node/fleet/controller";
 import { callback, fail, succeed, type Effect } from "effect/Effect";
@@ -79,6 +80,7 @@ export class SimCloud {
         return Promise.resolve({
           settings: { ...places, healAfterMs: this.#healAfterMs, pace },
           specDigest: idOf,
+          agentTokenHash: (who) => secretHash(idOf(who)),
           call: (call, signal) => makeCall(parts, call, signal),
           tasks: [],
           close: () => Promise.resolve(),

@@ -131,6 +131,7 @@ export class FleetWorld {
     const cloud: Cloud = {
       settings: this.settings,
       specDigest: (who) => specDigest(joins.specOf(who)),
+      agentTokenHash: joins.agentTokenHash,
       call: (call, signal) => makeCall(parts, call, signal),
       tasks: this.tasks(client, id),
     };
@@ -154,6 +155,15 @@ export class FleetWorld {
 
   nodes(): readonly NodeRow[] {
     return [...this.world.all<NodeRow>("node")].map(({ row }) => row).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** With the token of that machine's user data. Says whether it is on duty then. */
+  joinAgent(node: string, attempt = this.rowOf(node)?.attempt ?? 1): boolean {
+    const hash = this.joins.agentTokenHash({ node, attempt });
+    if (!this.say({ type: "JoinAgent", id: node, hash, key: hash, address: "10.0.1.1" }).ok) return false;
+    const stamp = { epoch: { generation: 1, index: this.world.index }, boot: "first", sequence: 1 };
+    const state = { version: "0.3.0", level: 3, running: 0, strays: [], refused: [], obeys: null };
+    return this.say({ type: "ReportAgent", id: node, stamp, state }, { role: "agent", name: node }).ok;
   }
 
   /** What is wrong at the vendor's, at any moment. */

@@ -1,0 +1,30 @@
+/** What `aether cluster destroy` learns of the agents, if a member still answers. */
+import type { ManagedAgentsAnswer } from "@aether/core/agent/managed-routes";
+import { isMemberName } from "@aether/core/agent/state";
+import { apiPaths } from "@aether/core/api/client-paths";
+import { connectContext } from "../context/connection.ts";
+import { contextOfCluster, readContexts } from "../context/contexts.ts";
+import { counted } from "../shell/counted.ts";
+import { exit, Failure } from "../shell/failure.ts";
+import type { Shell } from "../shell/shell.ts";
+
+const askMs = 1_500;
+const advice = "on each box run: aether agent leave --force";
+
+/** Tells of boxes that joined by hand, which nothing here can end. Resolves with the number of the provider's agents; 0 if it is not known. */
+export async function surveyAgents(shell: Shell, name: string): Promise<number> {
+  try {
+    const context = contextOfCluster(await readContexts(shell.home), (cluster) => cluster.name === name);
+    if (context === undefined || context.endpoints.length === 0) return 0;
+    const connection = await connectContext(context);
+    const { agents, joinedByHand } = await connection.api
+      .call<typeof ManagedAgentsAnswer.Type>("GET", `${apiPaths.managedAgents.list}?consistency=stale`, { timeoutMs: askMs })
+      .finally(() => connection.close());
+    if (joinedByHand > 0) shell.err(`note: ${counted(joinedByHand, "agent")} that joined by hand will keep running; ${advice}\n`);
+    return agents.filter((agent) => !isMemberName(agent.name)).length;
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    if (error.code === exit.notReady) shell.err(`note: if agents joined by hand, they will keep running; ${advice}\n`);
+    return 0;
+  }
+}

@@ -1,0 +1,102 @@
+import { value as reveal } from "effect/Redacted";
+import { describe, expect, it } from "vitest";
+import { parseToken } from "@aether/core/agent-protocol/token";
+import { enrolledWithinMs, openIntentsMax, planNodes } from "@aether/core/fleet/plan";
+import { secretHash } from "../agent/keys.ts";
+import { makeJoins } from "../enrolment/joins.ts";
+import { cluster, joinsGiven, type FleetWorld } from "./testing/fleet-world.ts";
+import { hetzner, nodesAt, settle, vendors, worldOf } from "./testing/vendors.ts";
+import { ask } from "./calls.ts";
+
+const scale = (world: FleetWorld, count: number) => world.say({ type: "ScaleAgents", id: cluster.name, count });
+const shutDown = (world: FleetWorld, id: string) => world.say({ type: "ShutDownAgent", id, force: true, reason: "test" });
+const members = ["n1", "n2", "n3"];
+
+describe.each(vendors)("the machines of agents at %s", (_name, vendorOf, zones) => {
+  it("are made, stay while their agent is lost, and go when it has left or is revoked", async () => {
+    const world = await worldOf(vendorOf(1), zones);
+    const leader = world.executor(1);
+    scale(world, 2);
+    await settle(world, leader, 20);
+    expect([world.joinAgent("a1"), world.joinAgent("a2")]).toEqual([true, true]);
+    for (const contact of ["suspected", "lost"])
+      world.say({ type: "RecordAgentContact", id: "a1", contact, names: ["a1"], asOf: world.world.index });
+    await settle(world, leader, 20);
+    expect(nodesAt(world.vendor)).toEqual(["a1", "a2", ...members]);
+    expect(world.rowOf("a1")).toMatchObject({ state: "enrolled", attempt: 1 });
+    shutDown(world, "a1");
+    world.say({ type: "RevokeAgent", id: "a2" });
+    await settle(world, leader, 20);
+    expect(nodesAt(world.vendor)).toEqual(members);
+  });
+
+  it("are found again by the next leader, although the members have changed", async () => {
+    const world = await worldOf(vendorOf(2), zones);
+    scale(world, 1);
+    await world.executor(1).look();
+    const intent = world.rowOf("a1");
+    if (intent?.state !== "wanted") throw new Error("the first look writes the intent");
+    await ask(world.vendor.client().compute.ensure(world.joins.specOf(intent)), new AbortController().signal);
+    expect(world.say({ type: "RejoinNode", id: "n3", member: 3, verdict: "wiped", address: "10.0.0.77:7600" }).ok).toBe(true);
+    [world.leader, world.term] = [2, 2];
+    await settle(world, world.executor(2), 20);
+    expect(world.rowOf("a1")).toMatchObject({ state: "running", attempt: 1 });
+    expect(world.vendor.made()).toBe(4);
+  });
+});
+
+describe("the machine of an agent", () => {
+  it("gets a token and the members' addresses, and neither a secret of theirs nor their identity", async () => {
+    const given = joinsGiven({ ...hetzner(1).machine, identity: "aether-node" }, (zone) => zone);
+    const joins = await makeJoins(given);
+    const who = { node: "a1", attempt: 1, zone: "fsn1", size: "cx23" };
+    const { machine, userData } = joins.specOf({ ...who, agent: { join: ["10.0.0.1:8600", "[2001:db8::1]:8600"] } });
+    expect([joins.specOf(who).machine?.identity, machine?.identity]).toEqual(["aether-node", undefined]);
+    const text = reveal(userData);
+    expect(text).toContain("AETHER_JOIN=10.0.0.1:8600,[2001:db8::1]:8600");
+    expect(secretHash(parseToken(/aether1[.\w]+/.exec(text)?.[0] ?? "")?.secret ?? "")).toBe(joins.agentTokenHash(who));
+    for (const secret of [given.secret, joins.joinFileOf(who).token]) expect(text).not.toContain(reveal(secret));
+  });
+
+  it("is replaced twice when nobody joins, then waits for an operator; the tokens of those before are void", async () => {
+    const world = await worldOf(hetzner(3), ["fsn1"]);
+    const leader = world.executor(1);
+    scale(world, 1);
+    for (let round = 0; round < 5; round++) {
+      await settle(world, leader, 20);
+      world.vendor.clock.advance(enrolledWithinMs);
+    }
+    expect(world.rowOf("a1")).toMatchObject({ state: "gone", attempt: 3, held: true });
+    expect(nodesAt(world.vendor)).toEqual(members);
+    world.say({ type: "RetryInstance", id: "a1" });
+    await settle(world, leader, 20);
+    expect([world.joinAgent("a1", 3), world.joinAgent("a1", 4)]).toEqual([false, true]);
+  });
+
+  it("is not made, or cannot join, when a mistyped count is taken back", async () => {
+    const world = await worldOf(hetzner(4), ["fsn1"]);
+    const leader = world.executor(1);
+    scale(world, 500);
+    await leader.look();
+    for (let n = 1; n <= 500; n++) shutDown(world, `a${n}`);
+    expect([world.rowOf("a1")?.state, world.joinAgent("a1")]).toEqual(["wanted", false]);
+    await settle(world, leader, 20);
+    expect(world.vendor.made()).toBeLessThanOrEqual(3 + openIntentsMax);
+    expect(nodesAt(world.vendor)).toEqual(members);
+  });
+
+  it("is made for each of many, evenly over the zones, and then needs no further pass", async () => {
+    const world = await worldOf(hetzner(5, { serverLimit: 1_000 }), ["fsn1", "nbg1"]);
+    const leader = world.executor(1);
+    const names = Array.from({ length: 100 }, (_, at) => `a${at + 1}`);
+    scale(world, names.length);
+    await settle(world, leader, 20);
+    expect(names.filter((name) => !world.joinAgent(name))).toEqual([]);
+    await settle(world, leader, 3);
+    expect(names.filter((name) => world.rowOf(name)?.zone === "fsn1")).toHaveLength(50);
+    const facts = { world: world.world, seen: new Map(), leadingSince: 0 };
+    expect(planNodes(facts, world.settings, world.vendor.clock.now(), names.toSorted())).toEqual(
+      names.toSorted().map((node) => ({ node, act: null, nextAt: Infinity })),
+    );
+  });
+});
