@@ -60,7 +60,7 @@ export async function verifyReadiness(b: Bootstrap, identity: Identity, peers: P
   const unusual = members.filter(({ duty }) => duty !== "on-duty").map(({ name, duty }) => `, ${name} is ${dutyWord(duty)}`);
   return {
     result: { ...ready, leader: leader.leader?.node ?? leader.node },
-    detail: `${found ? "already there: " : ""}${counted(answers.length, "member")}${started}, ${words}${unusual.join("")}`,
+    detail: `${found ? "already there: " : ""}${counted(answers.length, "member")}, ${words}${started}${unusual.join("")}`,
   };
 }
 

@@ -17,7 +17,10 @@ describe("the agents of a local cluster", { timeout: 200_000 }, () => {
   const backup = join(operator.folder, "backup.git");
   const everStarted = new Map<number, ProcessId>();
   const records = () => operator.instances("agent-instances");
-  const running = () => records().filter(({ process }) => process !== null && isAlive(process)).map(({ name }) => name);
+  const running = () =>
+    records()
+      .filter(({ process }) => process !== null && isAlive(process))
+      .map(({ name }) => name);
   async function aether(line: string, code: number = exit.done): Promise<string> {
     const ended = await operator.run(...line.split(" ").map((word) => ({ FILE: operator.file, BACKUP: backup })[word] ?? word));
     for (const { process } of records()) if (process !== null) everStarted.set(process.pid, process);
@@ -25,8 +28,12 @@ describe("the agents of a local cluster", { timeout: 200_000 }, () => {
     return ended.stdout + ended.stderr;
   }
   const nodes = async () =>
-    (await operator.json<NodesAnswer>("node", "list")).nodes.filter(({ left }) => !left).map(({ name, roles }) => `${name} ${roles?.join("+")}`).toSorted();
-  const settles = () => expect.poll(() => aether("history generation/current"), { timeout: 60_000, interval: 500 }).toContain("GenerationSettled");
+    (await operator.json<NodesAnswer>("node", "list")).nodes
+      .filter(({ left }) => !left)
+      .map(({ name, roles }) => `${name} ${roles?.join("+")}`)
+      .toSorted();
+  const settles = async () =>
+ await    expect.poll(() => aether("history generation/current"), { timeout: 60_000, interval: 500 }).toContain("GenerationSettled");
   afterAll(() => operator.dispose());
 
   it("come with their members and by --agents, also when the command is killed", async () => {

@@ -19,7 +19,9 @@ export const run: Run = async (call, shell) => {
       throw new Failure(
         exit.rejected,
         `${name} has a node of the cluster`,
-        isAgentInstallation(record) ? `remove its agent first: aether node shutdown ${nodeOf(record)}, or aether cluster scale --agents N` : `move it first: aether node replace ${nodeOf(record)}`,
+        isAgentInstallation(record)
+          ? `remove its agent first: aether node shutdown ${nodeOf(record)}, or aether cluster scale --agents N`
+          : `move it first: aether node replace ${nodeOf(record)}`,
       );
     if (login !== null) await onHosts(() => instances.uninstall(record));
     await instances.forget(record.id);

@@ -85,16 +85,20 @@ export class HostsCluster {
   /** `count` hosts for new nodes, the `named` ones first. `leaving`: a node that does not count for the zones. */
   async choose(count: number, named: readonly Host[], leaving = "", role: Role = "member"): Promise<readonly Host[]> {
     const records = await onHosts(() => this.instances.records());
-    const agents = new Map(records.filter((one) => isInUse(one) && isAgentInstallation(one)).map((one) => [one.host, nodeOf(one)]));
+    const agents = new Map(
+      records.filter((one) => isInUse(one) && isAgentInstallation(one)).map((one) => [one.host, nodeOf(one)]),
+    );
     const suits = ({ login }: Host): boolean => role === "member" || login !== null;
-    const nodeOn = ({ name }: Host): string | undefined => this.nodes.find(({ host }) => host?.name === name)?.name ?? agents.get(name);
+    const nodeOn = ({ name }: Host): string | undefined =>
+      this.nodes.find(({ host }) => host?.name === name)?.name ?? agents.get(name);
     const isFree = (host: Host): boolean => nodeOn(host) === undefined && !records.some((record) => record.host === host.name);
     for (const [at, host] of named.entries()) {
       if (repeatedKey(host, named.slice(0, at)) !== null)
         throw new Failure(exit.usage, `${host.name} is named twice`, "a host has one node");
       if (nodeOn(host) !== undefined)
         throw new Failure(exit.rejected, `${host.name} has ${nodeOn(host)}`, "aether host list shows which hosts are free");
-      if (!suits(host)) throw new Failure(exit.rejected, `${host.name} has no login`, "join it by hand: aether agent token create");
+      if (!suits(host))
+        throw new Failure(exit.rejected, `${host.name} has no login`, "join it by hand: aether agent token create");
       if (!isFree(host))
         throw new Failure(exit.rejected, `${host.name} has the files of a former node`, `aether host clean ${host.name}`);
     }
@@ -107,11 +111,20 @@ export class HostsCluster {
     const clean = former === undefined ? "" : `\n      or erase a former node: aether host clean ${former.host}`;
     const hint =
       "name another machine with --host USER@ADDRESS, or add [[hosts]] to the cluster file: aether cluster apply --config FILE";
-    throw new Failure(exit.rejected, `too few free hosts${role === "agent" ? " with a login" : ""}: ${count} needed, ${chosen.length} free`, hint + clean);
+    throw new Failure(
+      exit.rejected,
+      `too few free hosts${role === "agent" ? " with a login" : ""}: ${count} needed, ${chosen.length} free`,
+      hint + clean,
+    );
   }
 
   /** Fails unless nodes can be made on these hosts. `answering`: the names of the nodes that they must reach. */
-  async check(hosts: readonly Host[], answering: readonly string[], ignored: readonly string[], role: Role = "member"): Promise<void> {
+  async check(
+    hosts: readonly Host[],
+    answering: readonly string[],
+    ignored: readonly string[],
+    role: Role = "member",
+  ): Promise<void> {
     if (role === "member") await this.installer();
     this.#say(`checking ${hosts.map(({ name }) => name).join(", ")}`);
     const members = this.nodes.filter(({ name }) => answering.includes(name)).map((node) => this.hostOf(node));
@@ -185,9 +198,7 @@ export class HostsCluster {
       if (!(removed instanceof CloudFailure)) continue;
       await instances.abandon(record);
       const kept = isAgentInstallation(record) ? `the files of ${node}` : "its data and the cluster secret";
-      this.#warn(
-        `${record.host} keeps ${kept} (${removed.message}); later: aether host clean ${record.host}`,
-      );
+      this.#warn(`${record.host} keeps ${kept} (${removed.message}); later: aether host clean ${record.host}`);
     }
   }
 

@@ -16,11 +16,16 @@ export async function refuseDropped({ inventory }: HostsSettings, { api, context
   const rows = (await api.call<NodesAnswer>("GET", apiPaths.nodes.list)).nodes.filter(({ left }) => !left);
   const agents = (await onHosts(() => readInstallations(clusterFolder(home, context.cluster.name).installations)))
     .filter((record) => isAgentInstallation(record) && record.abandoned !== true)
-    .map((record) => ({ name: nodeOf(record), address: journal?.hosts?.inventory.find(({ name }) => name === record.host)?.peerAddress ?? null }));
+    .map((record) => ({
+      name: nodeOf(record),
+      address: journal?.hosts?.inventory.find(({ name }) => name === record.host)?.peerAddress ?? null,
+    }));
   const nodes = [...rows, ...(journal?.identity?.nodes ?? []), ...agents];
   const dropped = nodes.find(({ address }) => address !== null && !inventory.some(({ peerAddress }) => peerAddress === address));
   if (dropped === undefined) return;
-  const way = agents.includes(dropped) ? `remove the agent first: aether node shutdown ${dropped.name}` : `move the node first: aether node replace ${dropped.name}`;
+  const way = agents.includes(dropped)
+    ? `remove the agent first: aether node shutdown ${dropped.name}`
+    : `move the node first: aether node replace ${dropped.name}`;
   const hint = `add its entry to [[hosts]], or ${way}`;
   throw new Failure(
     exit.rejected,

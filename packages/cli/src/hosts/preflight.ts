@@ -21,7 +21,10 @@ export interface Candidates {
 const binding = ["login", "leftovers", "bundle"];
 
 /** Resolves with a summary. */
-export async function refuseUnfit(instances: HostInstances, { hosts, members, ignored, warn, role }: Candidates): Promise<string> {
+export async function refuseUnfit(
+  instances: HostInstances,
+  { hosts, members, ignored, warn, role }: Candidates,
+): Promise<string> {
   const names = hostCheckNames.filter((name) => !binding.includes(name));
   const unknown = ignored.find((name) => name !== "all" && !names.includes(name));
   if (unknown !== undefined)

@@ -22,8 +22,9 @@ export async function prepareScale(
   const staying = cluster.nodes.filter(({ name }) => rowOf(name)?.duty !== "shutting-down");
   if (size > staying.length) await cluster.refuseOutdated(connection.api);
   // An interrupted run has used some of them already.
-  const named = (await cluster.unused(call.texts("host")))
-    .filter((host) => !staying.some((node) => cluster.hostOf(node) === host));
+  const named = (await cluster.unused(call.texts("host"))).filter(
+    (host) => !staying.some((node) => cluster.hostOf(node) === host),
+  );
   const hosts: Host[] = [...(await cluster.choose(Math.max(0, size - staying.length), named))];
   if (hosts.length > 0) {
     const { members } = await viewCluster(connection, shell.home);

@@ -1,4 +1,5 @@
 /** A cluster that the previous release makes and runs reaches the present version, under a stream of writes. */
+import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { featureLevel } from "@aether/core/cluster/feature-level";
@@ -41,6 +42,14 @@ describe(`a running cluster of version ${previous.version}`, { timeout: 240_000 
     for (const line of everydayLines) await succeeds(builtCommand, ...line.split(" "));
   });
 
+  it("starts from the file of npm start, and says what agents need", async () => {
+    appendFileSync(operator.file, "[local]\nmember_agents = true\n");
+    expect(await operator.bootstrap()).toMatchObject({ code: exit.done, stderr: expect.stringContaining("local.member_agents") });
+    const refused = { code: exit.rejected, stderr: expect.stringContaining("agents need feature level 3") };
+    expect(await operator.run("cluster", "apply", "--yes", "--config", operator.file)).toMatchObject(refused);
+    expect(await operator.run("cluster", "scale", "--nodes", "5", "--agents", "1")).toMatchObject(refused);
+  });
+
   it("is upgraded, and stays at its feature level", async () => {
     const { file } = await makeTestBundle(operator.folder, version);
     await succeeds(builtCommand, "cluster", "upgrade", "--to", file);
@@ -54,6 +63,11 @@ describe(`a running cluster of version ${previous.version}`, { timeout: 240_000 
       code: exit.rejected,
       stderr: expect.stringContaining(`reads only up to ${previous.featureLevel}`),
     });
+  });
+
+  it("gets an agent for each member from that file", async () => {
+    await succeeds(builtCommand, "cluster", "apply", "--yes", "--config", operator.file);
+    expect(operator.instances("agent-instances")).toHaveLength(3);
   });
 
   it("still obeys the old command", async () => {

@@ -76,6 +76,9 @@ export const apiPaths = {
     log: (name: string) => `/v1/nodes/${encode(name)}/log`,
     telemetry: "/v1/telemetry",
   },
+  managedAgents: {
+    list: "/v1/managed-agents",
+  },
   agentPeers: {
     heard: "/v1/peer/agents/heard",
     ask: "/v1/peer/agents/ask",

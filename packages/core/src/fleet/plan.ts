@@ -210,7 +210,7 @@ class Planner {
       return null;
     }
     const join = joinedMembers(this.#world).map(({ address }) => agentAddressOf(address));
-    return this.#want(name, row, { why: "its agent is expected", agent: { join, hash: "" } });
+    return this.#want(name, row, { why: "its agent is expected", agent: { join, hash: "0".repeat(64) } });
   }
 
   /** Its row stays until the machine is gone, so that a restart of the whole cluster does not forget it. */

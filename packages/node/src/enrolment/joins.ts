@@ -83,8 +83,8 @@ export async function makeJoins(g: JoinsGiven): Promise<Joins> {
         const userData = userDataFor(joinFileOf({ node, attempt }), bundle);
         return { ...named, ...(machine && { machine }), labels: nodeLabels(g.cluster, node), userData };
       }
-const token = redact(agentToken({ node, attempt }).text);
-const userData = userDataOf(agentCloudConfig({ name: node, join: agent.join, token }, bundle));
+      const token = redact(agentToken({ node, attempt }).text);
+      const userData = userDataOf(agentCloudConfig({ name: node, join: agent.join, token }, bundle));
       return { ...named, ...(machine && { machine: agentMachine(machine) }), labels: agentLabels(g.cluster, node), userData };
     },
     identityOf: ({ node, member, advertise, seeds }) => ({

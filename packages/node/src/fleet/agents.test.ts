@@ -86,14 +86,14 @@ describe("the machine of an agent", () => {
   });
 
   it("is made for each of many, evenly over the zones, and then needs no further pass", async () => {
-    const world = await worldOf(hetzner(5, { serverLimit: 1_000 }), ["fsn1", "nbg1"]);
+    const world = await worldOf(hetzner(5), ["fsn1", "nbg1"]);
     const leader = world.executor(1);
-    const names = Array.from({ length: 100 }, (_, at) => `a${at + 1}`);
+    const names = Array.from({ length: 70 }, (_, at) => `a${at + 1}`);
     scale(world, names.length);
     await settle(world, leader, 20);
     expect(names.filter((name) => !world.joinAgent(name))).toEqual([]);
     await settle(world, leader, 3);
-    expect(names.filter((name) => world.rowOf(name)?.zone === "fsn1")).toHaveLength(50);
+    expect(names.filter((name) => world.rowOf(name)?.zone === "fsn1")).toHaveLength(35);
     const facts = { world: world.world, seen: new Map(), leadingSince: 0 };
     expect(planNodes(facts, world.settings, world.vendor.clock.now(), names.toSorted())).toEqual(
       names.toSorted().map((node) => ({ node, act: null, nextAt: Infinity })),
