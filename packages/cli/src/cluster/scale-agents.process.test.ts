@@ -33,7 +33,9 @@ describe("the agents of a local cluster", { timeout: 200_000 }, () => {
       .map(({ name, roles }) => `${name} ${roles?.join("+")}`)
       .toSorted();
   const settles = async () =>
- await    expect.poll(() => aether("history generation/current"), { timeout: 60_000, interval: 500 }).toContain("GenerationSettled");
+    await expect
+      .poll(() => aether("history generation/current"), { timeout: 60_000, interval: 500 })
+      .toContain("GenerationSettled");
   afterAll(() => operator.dispose());
 
   it("come with their members and by --agents, also when the command is killed", async () => {

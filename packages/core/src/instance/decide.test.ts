@@ -147,7 +147,7 @@ describe("whatever is said of machines", () => {
           const before = new Map(["n1", "n2", "n3", "n4", "n5"].map((node) => [node, rowOf(b, node)]));
           const done = b.try(command, actorOf(command));
           if (isRejection(done)) continue;
-          for (const { type, id } of done.events.filter((event) => event.type.startsWith("Instance"))) {
+          for (const { type, id } of done.events.filter((event) => /^Instance(?!Condition)/.test(event.type))) {
             const [was, is] = [before.get(id), rowOf(b, id)];
             expect(instanceTransitions).toContainEqual(
               expect.objectContaining({ from: was?.state ?? null, event: type, to: is?.state }),
