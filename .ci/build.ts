@@ -44,7 +44,7 @@ async function bundle(name: string, folder: string, options: BuildOptions): Prom
     outdir: at(`${folder}/dist`),
     write: false,
   });
-  for (const { path, contents } of made.outputFiles) replaceOld(path, contents);
+  for (const { path, text } of made.outputFiles) replaceOld(path, Buffer.from(ascii(text)));
   const { metafile } = made;
   if (metafile === undefined) throw new Error("esbuild was asked for a metafile");
   const outputs = Object.keys(metafile.outputs);
@@ -53,6 +53,10 @@ async function bundle(name: string, folder: string, options: BuildOptions): Prom
   console.error(`${relative(root, at(`${folder}/dist/${name}.js`))}: ${outputs.length} files, ${Math.round(bytes / 1024)} KiB`);
   return metafile;
 }
+
+/** esbuild escapes all but comments and regular expressions. One wide character there makes V8 keep the whole source at two bytes each. */
+const ascii = (source: string): string =>
+  source.replaceAll(/[\u0080-\uFFFF]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /** In one step, and only where it is another: daemons and commands may be starting meanwhile. */
 function replaceOld(path: string, contents: Uint8Array): void {

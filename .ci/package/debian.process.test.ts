@@ -69,6 +69,15 @@ describe.skipIf(!hasDpkg || !isLinux)("the Debian package (skipped without dpkg-
     expect([...unit.restart.notOn]).toEqual(finalExitCodes);
   });
 
+  it("has a service for an agent, which joins by a file of variables", () => {
+    const text = readFileSync(join(tree, "usr/lib/systemd/system/aether-agent.service"), "utf8");
+    const { command, restart } = parseUnit(text);
+    const [node = "", ...words] = command.map((word) => (word.startsWith("/") ? join(tree, word) : word));
+    expect(run(node, ...words, "--help").stdout).toContain("AETHER_JOIN");
+    expect([...restart.notOn]).toEqual([2, 72, 74]);
+    expect(text).toContain("\nEnvironmentFile=-/etc/aether/agent.env\n");
+  });
+
   it("is the same, byte for byte, when it is made again", () => {
     expect(sha256(make("second"))).toBe(sha256(file));
   });

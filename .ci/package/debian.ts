@@ -16,8 +16,10 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
+import { agentUnitText } from "../../packages/cli/src/agent/systemd.ts";
+import { systemFolder } from "../../packages/node/src/agent/folder.ts";
 import { moduleFiles } from "../../packages/node/src/release/modules.ts";
-import { daemonNodeOptions } from "../../packages/node/src/process/node-options.ts";
+import { agentNodeOptions, daemonNodeOptions } from "../../packages/node/src/process/node-options.ts";
 import { listContents } from "./contents.ts";
 import { daemonPage, commandPage } from "./man.ts";
 import { thirdPartyNotices } from "./notices.ts";
@@ -102,6 +104,8 @@ function putShell(o: DebianOptions, tree: string): void {
   put(tree, "usr/share/man/man1/aether.1.gz", compress(commandPage(o.version)));
   put(tree, "usr/share/man/man8/aetherd.8.gz", compress(daemonPage(o.version, say("aetherd.js", "--help"))));
   put(tree, "usr/lib/systemd/system/aetherd.service", template("aetherd.service"));
+  const agent = [`/${home}/bin/node`, ...agentNodeOptions, `/${home}/dist/aetherd.js`, "agent"] as const;
+  put(tree, "usr/lib/systemd/system/aether-agent.service", agentUnitText(agent, systemFolder));
 }
 
 const compress = (text: string | Buffer): Buffer => gzipSync(text, { level: 9 });

@@ -1,4 +1,5 @@
 /** Every command of `aether`, as data: a table for each group. What a command does is loaded only when it runs. */
+import { boxCommands } from "./agent/box-commands.ts";
 import { agentCommands } from "./agent/commands.ts";
 import { tokenCommands } from "./agent-token/commands.ts";
 import { backupCommands } from "./backup/commands.ts";
@@ -87,6 +88,7 @@ export const commands: readonly CommandSpec[] = [
   ...nodeCommands,
   ...tokenCommands,
   abandonCommand,
+  ...boxCommands,
   ...agentCommands,
   ...hostCommands,
   ...settingCommands,

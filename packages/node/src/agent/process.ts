@@ -1,6 +1,5 @@
 /** The life of an agent's process: it locks the folder, joins if it must, and runs until it is stopped or has ended. */
 import { randomUUID } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { agentLevel } from "@aether/core/agent-protocol/endpoint";
 import { Agent } from "./agent.ts";
 import { bootClock } from "./boot-clock.ts";
@@ -14,6 +13,7 @@ import type { JoinRefusal } from "./join.ts";
 import { isSignedBy } from "./keys.ts";
 import { answerLog } from "./log-topic.ts";
 import type { AgentIdentity, AgentPorts, Ending, View } from "./ports.ts";
+import { Sampler } from "./telemetry/sampler.ts";
 import { emptyView, ownView } from "./view.ts";
 
 export type Outcome = "stopped" | Ending | JoinRefusal;
@@ -23,16 +23,19 @@ const joinLogMs = 60_000;
 export class AgentProcess {
   readonly #host: AgentHost;
   readonly #folder: AgentFolder;
+  readonly #sampler: Sampler;
   readonly #clock = bootClock();
   readonly #stopping = new AbortController();
   #running: { readonly agent: Agent; readonly name: string } | null = null;
   #addresses: readonly string[];
   #joinFault = "";
+  #leaving = false;
 
   /** `addresses` are added to those that the folder has. */
   constructor(host: AgentHost, folder: AgentFolder, addresses: readonly string[]) {
     this.#host = host;
     this.#folder = folder;
+    this.#sampler = new Sampler(host.version);
     this.#addresses = addresses;
   }
 
@@ -45,6 +48,7 @@ export class AgentProcess {
         if ("reason" in identity) return this.#stopping.signal.aborted ? "stopped" : identity;
         return identity.ended ?? (await this.#serve(identity));
       } finally {
+        this.#sampler.stop();
         await close();
       }
     });
@@ -73,6 +77,7 @@ export class AgentProcess {
     const { signal } = this.#stopping;
     const key = await this.#folder.keyOf(identity);
     const view = await this.#storedView();
+    await this.#sampler.start();
     if (signal.aborted) return "stopped";
     const ended = Promise.withResolvers<Outcome>();
     signal.addEventListener("abort", () => ended.resolve("stopped"));
@@ -81,14 +86,15 @@ export class AgentProcess {
       version,
       log,
       level: agentLevel,
-      boot: bootId(),
+      // Without an id each start counts as a boot. That only delays the first lease.
+      boot: this.#sampler.boot === "unknown" ? randomUUID() : this.#sampler.boot,
       clock: this.#clock,
       random: Math.random,
       dial: makeDial(key),
       isSignedBy,
       saveIdentity: (next) => (saving = this.#folder.saveIdentity(next)),
       saveView: (next) => (saving = signal.aborted ? saving : this.#folder.saveView(next)),
-      telemetry: () => undefined,
+      telemetry: () => this.#sampler.sample(),
       topics: new Map([["log", (body) => answerLog(readLog, body)]]),
       onEnd: ended.resolve,
     };
@@ -119,7 +125,10 @@ export class AgentProcess {
   #control(request: ControlRequest): AgentStatus {
     const { agent, name = "" } = this.#running ?? {};
     if (request.t === "stop") this.stop();
-    if (request.t === "leave") agent?.leave();
+    if (request.t === "leave" && agent !== undefined && !this.#leaving) {
+      this.#leaving = true;
+      agent.leave();
+    }
     if (request.t === "addresses") {
       this.#addresses = [...request.addresses];
       agent?.addAddresses(this.#addresses);
@@ -133,14 +142,5 @@ export class AgentProcess {
       epoch: view === emptyView ? null : view.epoch,
       lease: leaseUntil > this.#clock.now(),
     };
-  }
-}
-
-/** Where the kernel has none, each start counts as a boot. That only delays the first lease. */
-function bootId(): string {
-  try {
-    return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
-  } catch {
-    return randomUUID();
   }
 }

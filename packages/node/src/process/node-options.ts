@@ -5,3 +5,6 @@
  * 16 MiB cost no CPU that shows; with 8 MiB a leader keeps more of what is in flight for too long: docs/internals/performance.md.
  */
 export const daemonNodeOptions: readonly string[] = ["--max-semi-space-size=16"];
+
+/** An agent mostly waits, so it gives up V8's optimising compilers and large young generation for memory. */
+export const agentNodeOptions: readonly string[] = ["--optimize-for-size", "--no-opt", "--no-maglev"];

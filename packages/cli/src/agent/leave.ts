@@ -1,0 +1,67 @@
+/** `aether agent leave`: the daemon tells the cluster, because it also ends the node's work. One that is stopped is started for that. */
+import { existsSync } from "node:fs";
+import { rmdir } from "node:fs/promises";
+import { askAgent } from "@aether/node/agent/control";
+import { AgentFault } from "@aether/node/agent/host";
+import type { AgentIdentity } from "@aether/node/agent/ports";
+import { exit, Failure } from "../shell/failure.ts";
+import { untilInterrupted } from "../shell/interrupt.ts";
+import { follow } from "../shell/progress.ts";
+import { printResult } from "../shell/result.ts";
+import type { Shell } from "../shell/shell.ts";
+import { boxCommand, mayBelongToRoot, notJoined, type Box } from "./box.ts";
+import { followAgent, startAgent, stopAgent } from "./daemon.ts";
+
+export const run = boxCommand(async (box, call, shell) => {
+  const force = call.switched("force");
+  let told = true;
+  const tolerate = (error: unknown): null => {
+    if (!force || !(error instanceof Failure || error instanceof AgentFault)) throw error;
+    shell.err(`warning: ${error.message}\n`);
+    told = false;
+    return null;
+  };
+  const identity = await box.folder.readIdentity().catch(tolerate);
+  const changed = identity !== null || !told;
+  const name = identity?.name ?? null;
+  if (box.name !== undefined && told && box.name !== name) throw notJoined(box);
+  if (!changed && (box.others.length > 0 || mayBelongToRoot())) throw notJoined(box);
+  if (identity !== null && identity.ended === undefined) {
+    const withinMs = call.duration("timeout") ?? (force ? 5_000 : 30_000);
+    await untilInterrupted(shell, () => tellCluster(box, identity, withinMs, shell)).catch(tolerate);
+  }
+  await removeAgent(box);
+  const words = told
+    ? `node ${name} has left the cluster`
+    : "the agent is removed from this box; the cluster has not confirmed it";
+  printResult(
+    call,
+    shell,
+    { name, changed, told: changed && told },
+    changed ? words : `no agent has joined in ${box.folder.path}`,
+  );
+  if (!told) shell.err(`hint: an operator removes the node: aether node shutdown ${name ?? "NODE"} --force\n`);
+  return exit.done;
+});
+
+async function tellCluster(box: Box, identity: AgentIdentity, withinMs: number, shell: Shell): Promise<void> {
+  const progress = follow(shell);
+  try {
+    progress.say(`node ${identity.name} is leaving`);
+    if ((await askAgent(box.folder.path, { t: "status" })) === null) await startAgent(box, identity);
+    const hint = `the agent leaves when it reaches a member; if the cluster is gone: ${box.spell("aether agent leave --force")}`;
+    await followAgent(box, { t: "leave" }, { what: "the cluster confirms", withinMs, hint }, () => false);
+  } finally {
+    progress.end();
+  }
+}
+
+async function removeAgent(box: Box): Promise<void> {
+  const { folder, supervisor } = box;
+  supervisor.remove();
+  if (!existsSync(folder.path)) return;
+  await stopAgent(box);
+  await folder.locked(() => folder.clear());
+  // It stays if it holds a log, or files of somebody else.
+  await rmdir(folder.path).catch(() => undefined);
+}

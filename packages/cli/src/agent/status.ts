@@ -1,0 +1,58 @@
+/** `aether agent status`: what the folder and the running agent say. It asks no member. */
+import { askAgent, type AgentStatus } from "@aether/node/agent/control";
+import type { AgentIdentity } from "@aether/node/agent/ports";
+import { exit } from "../shell/failure.ts";
+import { printable } from "../shell/printable.ts";
+import { printResult } from "../shell/result.ts";
+import { boxCommand, notJoined, type Box } from "./box.ts";
+
+export const endingText = { left: "has left the cluster", revoked: "was revoked" } as const;
+
+export const run = boxCommand(async (box, call, shell) => {
+  const status = await askAgent(box.folder.path, { t: "status" });
+  const identity = await box.folder.readIdentity();
+  if (identity === null && status === null) throw notJoined(box);
+  const shown = describeAgent(box, identity, status);
+  const rows = {
+    node: shown.name,
+    state: shown.member === null ? shown.state : `${shown.state} to ${shown.member}`,
+    cause: shown.fault,
+    duty: shown.duty,
+    view: shown.epoch && `generation ${shown.epoch.generation}, index ${shown.epoch.index}`,
+    cluster: shown.clusterId,
+    process: status && `${status.pid}, version ${status.version}`,
+    folder: shown.dataDir,
+    log: box.supervisor.showLog,
+    others: box.others.length === 0 ? null : `${box.others.join(", ")} (choose with --name)`,
+  };
+  const lines = Object.entries(rows).flatMap(([title, text]) => (text === null ? [] : `${title.padEnd(9)}${printable(text)}`));
+  printResult(call, shell, shown, lines.join("\n"));
+  if (shown.state === "connected") return exit.done;
+  const anew = `to use this box again: ${box.spell("aether agent join HOST:PORT --token TOKEN")}`;
+  const hints = {
+    joining: "check AETHER_JOIN, and that no firewall closes the port",
+    stopped: `start it: ${box.spell("aether agent join")}`,
+    disconnected: `if all members have moved: ${box.spell("aether agent join HOST:PORT")}`,
+    left: anew,
+    revoked: anew,
+  };
+  shell.err(`hint: ${hints[shown.state]}\n`);
+  return exit.notReady;
+});
+
+export const describeAgent = ({ folder, supervisor }: Box, identity: AgentIdentity | null, status: AgentStatus | null) => ({
+  name: identity?.name ?? null,
+  clusterId: identity?.clusterId ?? null,
+  state: stateOf(identity, status),
+  ...(status ?? { pid: null, version: null, member: null, duty: null, epoch: null, lease: false }),
+  fault: status?.member === null && status.fault !== "" ? status.fault : null,
+  dataDir: folder.path,
+  unit: supervisor.unit,
+});
+
+function stateOf(identity: AgentIdentity | null, status: AgentStatus | null) {
+  if (identity === null) return "joining" as const;
+  if (identity.ended !== undefined) return identity.ended;
+  if (status === null) return "stopped" as const;
+  return status.member === null ? ("disconnected" as const) : ("connected" as const);
+}

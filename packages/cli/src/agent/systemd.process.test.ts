@@ -1,0 +1,62 @@
+/** An agent under a real systemd. The member is on the same machine. The tests build on each other. */
+import { join } from "node:path";
+import { quoted } from "@aether/cloud/hosts/program";
+import { HostsLab, labObstacle } from "@aether/cloud/testing/hosts/lab";
+import { moduleFiles } from "@aether/node/release/modules";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { agentUnitText } from "./systemd.ts";
+
+const obstacle = labObstacle();
+const checkout = join(import.meta.dirname, "../../../..");
+
+describe.skipIf(obstacle !== null)(
+  `under systemd${obstacle === null ? "" : ` (skipped: ${obstacle})`}`,
+  { timeout: 200_000 },
+  () => {
+    let lab: HostsLab;
+    let made: { readonly command: string; readonly token: string; readonly addresses: readonly string[] };
+    const on = (script: string) =>
+      lab.on("alpha", `set -e; export HOME=/root; aether() { /opt/node /opt/dist/aether.js "$@"; }\n${script}`);
+    const status = async () => JSON.parse(await on("aether agent status -o json || true")) as { readonly pid: number };
+    const until = (wanted: object) => expect.poll(status, { timeout: 90_000, interval: 500 }).toMatchObject(wanted);
+
+    beforeAll(async () => {
+      lab = await HostsLab.open([{ name: "alpha" }]);
+      const modules = [
+        ...new Set(moduleFiles(checkout, { platform: "linux", arch: process.arch as "x64" }).map(({ name }) => name)),
+      ];
+      const parts = ["-C", checkout, ...modules, "-C", join(checkout, "packages/cli"), "dist", "package.json"];
+      await lab.sh(`tar -ch ${parts.map(quoted).join(" ")} | sh machine.sh alpha run 'tar -xC /opt'
+sh machine.sh alpha run 'cat >/opt/node; chmod +x /opt/node' <${quoted(process.execPath)}`);
+      await on(`printf '[cluster]\\nname = "lab"\\nsize = 1\\n[cloud]\\nprovider = "local"\\n' >/root/c.toml
+aether cluster bootstrap --config /root/c.toml`);
+      made = JSON.parse(await on("aether agent token create --uses 3 -o json")) as typeof made;
+    }, 600_000);
+    afterAll(() => lab.close());
+
+    it("a packaged unit joins by its environment, and stays installed after a leave", async () => {
+      const unit = agentUnitText(["/opt/node", "/opt/dist/aetherd.js", "agent"], "/var/lib/aether-agent");
+      await on(`printf %s ${quoted(unit)} >/usr/lib/systemd/system/aether-agent.service
+mkdir -p /etc/aether; printf '%s\\n' AETHER_JOIN=${made.addresses.join(",")} AETHER_TOKEN=${made.token} >/etc/aether/agent.env
+systemctl enable --now aether-agent`);
+      await until({ name: "alpha", duty: "on-duty" });
+      expect(await on("aether agent leave; systemctl is-enabled aether-agent || true")).toMatch(/has left.*\ndisabled/);
+      await on("rm /etc/aether/agent.env /usr/lib/systemd/system/aether-agent.service; systemctl daemon-reload");
+    });
+
+    it("a folder of any name gets a unit, which a leave removes", async () => {
+      const flag = `--data-dir ${quoted(`/srv/it's "100%n" \${HOME}`)}`;
+      expect(await on(`${made.command} ${flag}`)).toMatch(/runs as aether-agent-\w{8}\.service/);
+      expect(await on(`aether agent leave ${flag} >&2; find /srv -mindepth 1; find /etc/systemd -name 'aether*'`)).toBe("");
+    });
+
+    it("the agent comes back after kill -9 and after a power cut", async () => {
+      expect(await on(made.command)).toContain("runs as aether-agent.service");
+      await on(`kill -9 ${(await status()).pid}`);
+      await until({ state: "connected" });
+      await lab.powerOff("alpha");
+      await lab.powerOn("alpha");
+      await until({ state: "disconnected", duty: "on-duty" });
+    });
+  },
+);

@@ -1,0 +1,47 @@
+/** File systems that store data, each once, from proc_pid_mountinfo(5). */
+import { join } from "node:path";
+import type { Disk } from "@aether/core/agent/telemetry";
+import { decimal, label, textIn, within } from "./reading.ts";
+import type { Sensor } from "./sensors.ts";
+
+interface Mount {
+  readonly device: string;
+  readonly path: string;
+  readonly type: string;
+  readonly source: string;
+}
+
+const withoutDevice = new Set(["zfs", "ubifs", "nfs", "nfs4", "cifs", "smb3", "ceph", "virtiofs", "9p"]);
+const images = new Set(["squashfs", "erofs", "iso9660", "udf"]);
+
+export const diskSensors = (root: string): readonly Sensor<Disk>[] =>
+  parseMounts(textIn(join(root, "proc/self/mountinfo"))).map(({ path, type }) => ({
+    command: ["stat", "-f", "-c", "%S %b %f %a", "--", join(root, path)],
+    parse: (output) => [{ mount: label(path), type: label(type), ...parseBlocks(output) }],
+  }));
+
+export function parseMounts(text: string): readonly Mount[] {
+  // A later mount hides an earlier one at the same path.
+  const visible = new Map<string, Mount>();
+  for (const [, device = "", escaped = "", type = "", source = ""] of text.matchAll(
+    /^\d+ \d+ (\S+) [^ ]+ (\/[^ ]*) .*? - (\S+) (\S*)/gm,
+  )) {
+    const path = escaped.replaceAll(/\\([0-7]{3})/g, (_, octal: string) => String.fromCodePoint(Number.parseInt(octal, 8)));
+    // The datasets of a pool share its space.
+    visible.set(path, { device: type === "zfs" ? source.replace(/\/.*/, "") : device, path, type, source });
+  }
+  const stores = [...visible.values()]
+    .filter(
+      ({ path, type, source }) => path === "/" || withoutDevice.has(type) || (source.startsWith("/dev/") && !images.has(type)),
+    )
+    .toSorted((a, b) => a.path.length - b.path.length);
+  return [...Map.groupBy(stores, ({ device }) => device).values()].flatMap((mounts) => mounts.slice(0, 1));
+}
+
+/** Block size, then all, free and available blocks. */
+export function parseBlocks(output: string): Omit<Disk, "mount" | "type"> {
+  const fields = /^([1-9]\d*) ([1-9]\d*) (\d+) (\d+)\n$/.exec(output);
+  const bytes = (at: number): number => decimal(fields?.[1]) * decimal(fields?.[at]);
+  const max = Math.min(bytes(2), Number.MAX_SAFE_INTEGER);
+  return { totalBytes: within(bytes(2)), usedBytes: within(bytes(2) - bytes(3)), availableBytes: within(bytes(4), 0, max) };
+}

@@ -1,0 +1,41 @@
+/** From the kernel's files to readings. Only for files that the kernel answers from memory; the others are in sensors.ts. */
+import { readdirSync, readFileSync } from "node:fs";
+import type { Reading } from "@aether/core/agent/telemetry";
+
+export const unknown = "unknown";
+
+/** Empty when it cannot be read. */
+export function textIn(path: string): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return "";
+  }
+}
+
+export function namesIn(folder: string, pattern: RegExp): readonly string[] {
+  try {
+    return readdirSync(folder)
+      .filter((name) => pattern.test(name))
+      .toSorted((a, b) => a.length - b.length || (a < b ? -1 : 1));
+  } catch {
+    return [];
+  }
+}
+
+/** NaN for anything but a decimal number: `Number` would make 0 of an empty text. */
+export const decimal = (text = ""): number => (/^-?\d{1,20}(?:\.\d{1,9})?$/.test(text) ? Number(text) : Number.NaN);
+
+/** Rounded to two places. */
+export const within = (value: unknown, min = 0, max = Number.MAX_SAFE_INTEGER): Reading<number> =>
+  typeof value === "number" && value >= min && value <= max ? Number(value.toFixed(2)) : unknown;
+
+export const numberOr = (reading: Reading<number>, otherwise: number): number => (reading === unknown ? otherwise : reading);
+
+const labelCharsMax = 96;
+
+/** One short line. */
+export function label(text = ""): string {
+  const line = text.trim().replaceAll(/\p{Cc}/gu, "?");
+  return (line.length > labelCharsMax ? `${line.slice(0, labelCharsMax - 1)}…` : line).toWellFormed() || unknown;
+}
