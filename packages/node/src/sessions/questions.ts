@@ -64,7 +64,8 @@ export class Questions {
   answered(session: Session, { id, body, fault }: Frame<"answer">): void {
     const open = this.#open.get(id);
     if (open?.waiting.delete(session) !== true) return;
-    open.replies.push({ name: session.name, body, fault });
+    // It travels on as JSON, which has no `undefined`.
+    open.replies.push({ name: session.name, ...(fault === undefined ? { body: body ?? null } : { fault }) });
     if (open.waiting.size === 0) open.finish();
   }
 
