@@ -28,7 +28,8 @@ describe("agents, as an operator sees them", { timeout: 120_000 }, () => {
   const operator = new Operator("roster", toml(3));
   operator.env["AETHER_SECRET_ROSTER"] = "5f0c1e7a9b3d48c2a6e0f4b8d2c6a1e3";
   const boxes = new Map<string, ChildProcess>();
-  let [token, watch] = [] as unknown as [Token, Running];
+  let token: Token;
+  let watch: Running;
   let commit = "";
 
   const json = <A>(line: string): Promise<A> => operator.json<A>(...line.split(" "));

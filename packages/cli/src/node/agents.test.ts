@@ -1,10 +1,11 @@
 import { Readable } from "node:stream";
 import { describe, expect, it } from "vitest";
 import type { Telemetry } from "@aether/core/agent/telemetry";
-import type { Api, EntryAnswer, LinesOptions } from "../context/api.ts";
+import type { Api, EntryAnswer, LinesOptions, NodeAnswer } from "../context/api.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { painter } from "../shell/shell.ts";
 import { renderTable } from "../shell/table.ts";
+import { nodeColumns } from "./columns.ts";
 import { drain } from "./drain.ts";
 import { profileOf } from "./profile.ts";
 import { renderSample, sortedBy, topColumns, type TopRow } from "./top-text.ts";
@@ -50,6 +51,12 @@ describe("node top", () => {
   });
 });
 
+it("a list shows a lost agent beside its living member, and the roles beside a long reason", () => {
+  const agent = { contact: "lost", class: "default", pool: "default" };
+  const node = { name: "n2", member: 2, roles: ["member", "agent"], duty: "draining", contact: "reachable", reason: "x".repeat(99), agent };
+  expect(renderTable(nodeColumns, [node as unknown as NodeAnswer], false, 80)).toMatch(/reachable, agent lost .* member,agent +x+…\n$/);
+});
+
 const limit = (flag: string, value: string) => profileOf({ text: (name) => (name === flag ? value : undefined) }, []).limits;
 
 it("limits are read with their units", () => {
@@ -61,7 +68,7 @@ it("limits are read with their units", () => {
 it("the drain of a lost agent ends at once, with the way out", async () => {
   const api = { call: async () => ({ name: "db", member: 0, duty: "draining", agent: { contact: "lost" } }) } as unknown as Api;
   const drained = drain(api, "db", { reason: "", detached: false, withinMs: 1_000, say: () => undefined });
-  await expect(drained).rejects.toMatchObject({ code: exit.notReady, hint: expect.stringContaining("shutdown db --force") });
+  await expect(drained).rejects.toMatchObject({ code: exit.rejected, hint: expect.stringContaining("shutdown db --force") });
 });
 
 it("a watch reads only the node that changed, and everything after an outage", async () => {

@@ -14,7 +14,7 @@ export const nodeColumns: readonly Column<NodeAnswer>[] = [
   { title: "ROLES", cell: ({ roles }) => roles.join(","), spare: 2 },
   { title: "CLASS", cell: ({ agent }) => agent?.class ?? "-", spare: 3 },
   { title: "POOL", cell: ({ agent }) => agent?.pool ?? "-", spare: 4 },
-  { title: "REASON", cell: reasonText, long: "cut" },
+  { title: "REASON", cell: reasonText, long: "cut", narrowsFirst: true },
   { title: "VERSION", cell: ({ version }) => String(version), right: true, wide: true },
   { title: "INDEX", cell: ({ index }) => String(index), right: true, wide: true },
   { title: "AGENT", cell: ({ agent }) => printable(agent?.version ?? "-"), wide: true },

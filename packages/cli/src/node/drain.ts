@@ -66,7 +66,7 @@ function refuseSilentAgent({ name, member, agent }: NodeAnswer): void {
   if (agent.contact !== "lost") return;
   const remove = member === 0 ? `aether node shutdown ${name} --force --reason gone` : `aether node revoke ${name}`;
   throw new Failure(
-    exit.notReady,
+    exit.rejected,
     `the agent of ${name} is lost, and the drain cannot complete until it returns`,
     `if it is gone for good: ${remove}`,
   );

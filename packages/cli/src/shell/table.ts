@@ -12,6 +12,8 @@ export interface Column<Row> {
   readonly spare?: number;
   /** What becomes of long cells when leaving columns out was not enough: they end in "…", or go on below. For one column of a table. */
   readonly long?: "cut" | "wrap";
+  /** The long column is narrowed before any column is left out. */
+  readonly narrowsFirst?: boolean;
 }
 
 const gaps = { usual: "   ", narrow: "  " } as const;
@@ -50,7 +52,9 @@ function fit<Row>(all: readonly Shown<Row>[], room: number): { readonly shown: r
   let gap: string = gaps.usual;
   const excess = (): number => shown.reduce((sum, one) => sum + one.width + gap.length, -gap.length) - room;
   if (excess() > 0) gap = gaps.narrow;
-  while (excess() > 0) {
+  const yielding = shown.find(({ column }) => column.narrowsFirst === true);
+  const slack = Math.max(0, (yielding?.width ?? 0) - narrowMin);
+  while (excess() > slack) {
     const least = Math.max(...shown.map(({ column }) => column.spare ?? 0));
     if (least === 0) break;
     shown = shown.filter(({ column }) => column.spare !== least);

@@ -40,6 +40,7 @@ describe(`a running cluster of version ${previous.version}`, { timeout: 240_000 
   it("obeys the present command", async () => {
     await expect.poll(versions).toEqual([previous.version, previous.version, previous.version]);
     for (const line of everydayLines) await succeeds(builtCommand, ...line.split(" "));
+    expect((await operator.run("agent", "token", "create")).stderr).toContain("agents need release 0.3.0");
   });
 
   it("starts from the file of npm start, and says what agents need", async () => {
@@ -55,6 +56,7 @@ describe(`a running cluster of version ${previous.version}`, { timeout: 240_000 
     await succeeds(builtCommand, "cluster", "upgrade", "--to", file);
     await expect.poll(versions).toEqual([version, version, version]);
     await expect.poll(status).toMatchObject({ featureLevel: previous.featureLevel, upgrade: { state: "settling" } });
+    expect((await operator.run("agent", "token", "create")).stderr).toMatch(/agents need feature level 3.*\n.*--finalize/);
   });
 
   it("is finalized, and has no way back then", async () => {

@@ -163,6 +163,13 @@ describe("a restore", () => {
     expect(agentBackup.restore("box", rowOf("box"), undefined)).toContain("not removed");
   });
 
+  it("repeats a revocation that the log has lost, for that key only", () => {
+    onDuty("box");
+    const wanted = agentBackup.wanted({ ...rowOf("box"), revoked: true });
+    expect(agentBackup.restore("box", rowOf("box"), wanted)).toMatchObject([{ type: "AgentRevoked" }]);
+    expect(agentBackup.restore("box", { ...rowOf("box"), key: draw() }, wanted)).toEqual([]);
+  });
+
   it("raises the generation only when it is from another line", () => {
     onDuty("box");
     run(generationController);

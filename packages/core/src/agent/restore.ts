@@ -4,8 +4,8 @@ import * as Schema from "effect/Schema";
 import { canonicalJson } from "../kernel/canonical-json.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { Noun } from "../kernel/noun.ts";
-import { AgentDrainCancelled, AgentDrainStarted, AgentLabelled, AgentRestored, Desired } from "./events.ts";
 import { isMemberName, standingOf, type AgentRow } from "./state.ts";
+import { AgentDrainCancelled, AgentDrainStarted, AgentLabelled, AgentRestored, AgentRevoked, Desired } from "./events.ts";
 import { isDrained } from "./transitions.ts";
 
 const decode = Schema.decodeUnknownResult(Desired);
@@ -40,6 +40,8 @@ function restore(id: string, now: AgentRow | undefined, wanted: unknown): readon
   if (Result.isFailure(decoded)) return "the backup does not describe an agent";
   const desired = decoded.success;
   if (now === undefined) return isBoundAgent(id, wanted) ? [] : [AgentRestored.of(id, desired)];
+  // A recovery can lose a revocation that a backup has.
+  if (desired.revoked && desired.key === now.key && standingOf(now) === "active") return [AgentRevoked.of(id, { reason: desired.reason })];
   if (desired.duty === "gone" || desired.revoked) return [];
   if (standingOf(now) !== "active" || now.duty === "shutting-down") return "it was revoked or has left, and has to join again";
   if (now.key !== desired.key) return "another box has this name now";
