@@ -40,7 +40,12 @@ describe("agents, as an operator sees them", { timeout: 120_000 }, () => {
   };
   const names = async (flags: string) => (await json<NodesAnswer>(`node list ${flags}`)).nodes.map(({ name }) => name);
   const watched = (name: string): NodeChange | undefined =>
-    watch.stdout().split("\n").slice(0, -1).map((line) => JSON.parse(line) as NodeChange).findLast((node) => node.name === name);
+    watch
+      .stdout()
+      .split("\n")
+      .slice(0, -1)
+      .map((line) => JSON.parse(line) as NodeChange)
+      .findLast((node) => node.name === name);
   const startBox = (name: string, addresses = token.addresses.join(",")): void => {
     const env = { AETHER_JOIN: addresses, AETHER_TOKEN: token.token, AETHER_NODE_NAME: name, NODE_COMPILE_CACHE: compileCache };
     const words = [join(dirname(builtCommand), "aetherd.js"), "agent", "--data-dir", join(operator.folder, name)];
@@ -81,11 +86,16 @@ describe("agents, as an operator sees them", { timeout: 120_000 }, () => {
 
   it("released clients get members only, and pages span both roles", async () => {
     expect(JSON.parse(await get("/v1/nodes"))).toMatchObject({ nodes: [{ name: "n1" }, { name: "n2" }, { name: "n3" }] });
-    expect(JSON.parse(await get("/v1/nodes?role=all&after=n2&limit=2"))).toMatchObject({ nodes: [{ name: "n3" }, { name: "stolen" }], next: "stolen" });
+    expect(JSON.parse(await get("/v1/nodes?role=all&after=n2&limit=2"))).toMatchObject({
+      nodes: [{ name: "n3" }, { name: "stolen" }],
+      next: "stolen",
+    });
   });
 
   it("labels select nodes, and history tells of them", async () => {
-    expect(await says("node label web url=a=b&c- rack- --pool edge --clear-limits")).toContain("pool edge; labels url=a=b&c-; limits -");
+    expect(await says("node label web url=a=b&c- rack- --pool edge --clear-limits")).toContain(
+      "pool edge; labels url=a=b&c-; limits -",
+    );
     expect(await names("--label url=a=b&c- --class gpu")).toEqual(["web"]);
     expect(await says("history node/web")).toContain("AgentLabelled web  class=gpu pool=edge");
   });
@@ -112,7 +122,9 @@ describe("agents, as an operator sees them", { timeout: 120_000 }, () => {
     await says(`agent token revoke ${token.token}`);
     const { tokens } = await json<{ tokens: TokenAnswer[] }>("agent token list");
     expect(tokens.find(({ id }) => id === token.id)).toMatchObject({ state: "revoked", used: 4 });
-    expect(await joinTestAgent(token.addresses[0] ?? "", token.token, "late", makeKey())).toMatchObject({ message: expect.stringContaining("revoked") });
+    expect(await joinTestAgent(token.addresses[0] ?? "", token.token, "late", makeKey())).toMatchObject({
+      message: expect.stringContaining("revoked"),
+    });
   });
 
   it("a restore brings back labels and duty, and never a revoked agent", async () => {

@@ -14,24 +14,44 @@ import { NodeWatch } from "./watch.ts";
 const u = "unknown";
 const stall = { some: u, full: u } as const;
 const unread: Telemetry = {
-  boot: u, uptimeSeconds: u,
+  boot: u,
+  uptimeSeconds: u,
   versions: { aether: "0.3.0", node: "24", kernel: u, os: u, architecture: "x64" },
   cpu: { count: u, usedPercent: u, stealPercent: u },
   load: { one: u, five: u, fifteen: u },
   pressure: { cpu: stall, memory: stall, io: stall },
-  memory: { totalBytes: u, availableBytes: u, committedBytes: u, swapTotalBytes: u, swapFreeBytes: u, bandwidthBytesPerSecond: u },
-  disks: u, temperatures: u, wear: u,
+  memory: {
+    totalBytes: u,
+    availableBytes: u,
+    committedBytes: u,
+    swapTotalBytes: u,
+    swapFreeBytes: u,
+    bandwidthBytesPerSecond: u,
+  },
+  disks: u,
+  temperatures: u,
+  wear: u,
   omitted: { disks: 0, temperatures: 0, wear: 0 },
 };
-const row = (name: string, more: Partial<Telemetry> = {}): TopRow => ({ name, contact: "reachable", ageMs: 3_200, telemetry: { ...unread, ...more } });
+const row = (name: string, more: Partial<Telemetry> = {}): TopRow => ({
+  name,
+  contact: "reachable",
+  ageMs: 3_200,
+  telemetry: { ...unread, ...more },
+});
 const busy = (name: string, usedPercent: number) => row(name, { cpu: { ...unread.cpu, usedPercent } });
 
 describe("node top", () => {
   it("shows the busiest first, and no number for what is unknown", () => {
     const lost = { name: "b", contact: "lost", ageMs: null, telemetry: null };
     const rows = sortedBy([lost, row("a"), busy("c", -40), busy("d", 61), busy("e", 900)], "cpu");
-    expect(renderTable(topColumns(painter(false)), rows, false, 80).replaceAll(/ +/g, " ").split("\n").slice(1, -1)).toEqual([
-      ...["e █████ 900%", "d ███░░ 61%", "c ░░░░░ -40%", "a unknown"].map((start) => `${start}${" unknown".repeat(6)} 3 s`),
+    expect(
+      renderTable(topColumns(painter(false)), rows, false, 80)
+        .replaceAll(/ +/g, " ")
+        .split("\n")
+        .slice(1, -1),
+    ).toEqual([
+      ...["e █████ 900%", "d ███░░ 61%", "c ░░░░░ -40%", "a unknown"].map((cpu) => `${cpu}${" unknown".repeat(6)} 3 s`),
       "b - - - - - - - lost",
     ]);
   });
@@ -53,14 +73,29 @@ describe("node top", () => {
 
 it("a list shows a lost agent beside its living member, and the roles beside a long reason", () => {
   const agent = { contact: "lost", class: "default", pool: "default" };
-  const node = { name: "n2", member: 2, roles: ["member", "agent"], duty: "draining", contact: "reachable", reason: "x".repeat(99), agent };
-  expect(renderTable(nodeColumns, [node as unknown as NodeAnswer], false, 80)).toMatch(/reachable, agent lost .* member,agent +x+…\n$/);
+  const node = {
+    name: "n2",
+    member: 2,
+    roles: ["member", "agent"],
+    duty: "draining",
+    contact: "reachable",
+    reason: "x".repeat(99),
+    agent,
+  };
+  expect(renderTable(nodeColumns, [node as unknown as NodeAnswer], false, 80)).toMatch(
+    /reachable, agent lost .* member,agent +x+…\n$/,
+  );
 });
 
 const limit = (flag: string, value: string) => profileOf({ text: (name) => (name === flag ? value : undefined) }, []).limits;
 
 it("limits are read with their units", () => {
-  expect(["2G", "2gb", "1.5 GiB", "512Mi"].map((text) => limit("max-disk", text).diskBytes)).toEqual([2e9, 2e9, 1.5 * 2 ** 30, 2 ** 29]);
+  expect(["2G", "2gb", "1.5 GiB", "512Mi"].map((text) => limit("max-disk", text).diskBytes)).toEqual([
+    2e9,
+    2e9,
+    1.5 * 2 ** 30,
+    2 ** 29,
+  ]);
   expect(["4", "0.5", "250m"].map((text) => limit("max-cpu", text).cpuMillis)).toEqual([4_000, 500, 250]);
   for (const text of ["16", "", "-1G", "1,5G", "99PiB"]) expect(() => limit("max-memory", text)).toThrow("not an amount");
 });

@@ -1,8 +1,8 @@
-/** A connection for a command about agents, which explains the refusals of a cluster that is too old for them. */
+/** A connection for a command about agents. It explains the refusals of invalid input, and of a cluster that is too old. */
 import { agentLevelFirst } from "@aether/core/agent-protocol/endpoint";
 import { connect, type Connection } from "../context/connection.ts";
 import type { Invocation } from "../shell/command.ts";
-import { exit, Failure } from "../shell/failure.ts";
+import { exit, Failure, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 
 export async function withAgents<A>(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<A>): Promise<A> {
@@ -11,6 +11,10 @@ export async function withAgents<A>(call: Invocation, shell: Shell, use: (connec
     return await use(connection);
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
+    if (error.reason === "invalid") {
+      const help = ["aether", ...call.command.path, "--help"].join(" ");
+      throw usage(error.message.replace(/^the request's \w+: field /, ""), `see: ${help}`);
+    }
     if (error.reason === "feature_level")
       throw new Failure(error.code, `agents need feature level ${agentLevelFirst}, and this cluster is below it`, error.hint);
     if (error.reason !== "not_found" || !error.message.startsWith("there is nothing at ")) throw error;

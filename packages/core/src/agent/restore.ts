@@ -41,7 +41,8 @@ function restore(id: string, now: AgentRow | undefined, wanted: unknown): readon
   const desired = decoded.success;
   if (now === undefined) return isBoundAgent(id, wanted) ? [] : [AgentRestored.of(id, desired)];
   // A recovery can lose a revocation that a backup has.
-  if (desired.revoked && desired.key === now.key && standingOf(now) === "active") return [AgentRevoked.of(id, { reason: desired.reason })];
+  if (desired.revoked && desired.key === now.key && standingOf(now) === "active")
+    return [AgentRevoked.of(id, { reason: desired.reason })];
   if (desired.duty === "gone" || desired.revoked) return [];
   if (standingOf(now) !== "active" || now.duty === "shutting-down") return "it was revoked or has left, and has to join again";
   if (now.key !== desired.key) return "another box has this name now";

@@ -16,9 +16,11 @@ describe("a drained member whose agent is still draining", () => {
     bench.try({ type: "ReportAgent", id: "n2", stamp, state }, { name: "n2", role: "agent" });
   };
   const lose = () => {
-    for (const contact of ["suspected", "lost"]) bench.try({ type: "RecordAgentContact", id: "n2", names: ["n2"], contact, asOf: 1e6 }, memberOf("n1"));
+    for (const contact of ["suspected", "lost"])
+      bench.try({ type: "RecordAgentContact", id: "n2", names: ["n2"], contact, asOf: 1e6 }, memberOf("n1"));
   };
-  const shutdown = (payload: object) => rosterRoutes.routes.shutdown.command?.(bench.world, { params: { name: "n2" }, payload } as never);
+  const shutdown = (payload: object) =>
+    rosterRoutes.routes.shutdown.command?.(bench.world, { params: { name: "n2" }, payload } as never);
 
   beforeEach(() => {
     bench = readyCluster(3);
