@@ -8,7 +8,7 @@ import { clusterCommands } from "./cluster/commands.ts";
 import { contextCommands } from "./context/commands.ts";
 import { hostCommands } from "./hosts/commands.ts";
 import { logCommands } from "./log/commands.ts";
-import { abandonCommand, nodeCommands } from "./node/commands.ts";
+import { nodeCommands } from "./node/commands.ts";
 import { operatorCommands } from "./operator/commands.ts";
 import { settingCommands } from "./settings/commands.ts";
 import type { CommandSpec, Group } from "./shell/command.ts";
@@ -87,9 +87,8 @@ export const commands: readonly CommandSpec[] = [
   ...operatorCommands,
   ...nodeCommands,
   ...tokenCommands,
-  abandonCommand,
-  ...boxCommands,
   ...agentCommands,
+  ...boxCommands,
   ...hostCommands,
   ...settingCommands,
   ...backupCommands,

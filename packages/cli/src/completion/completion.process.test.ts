@@ -82,7 +82,7 @@ describe("completion in bash", () => {
   it("gives fish every command with its words", () => {
     const script = spawnSync(process.execPath, [builtCommand, "completion", "fish"], { env, encoding: "utf8" }).stdout;
     expect(script).toContain("-a bootstrap -d 'Create a cluster from a cluster file'");
-    expect(script).toContain("-a '(aether __complete node 2>/dev/null)'");
+    expect(script).toContain("-a '(aether __complete node -- (commandline -ct) 2>/dev/null)'");
     const file = join(folder, "aether.fish");
     writeFileSync(file, script);
     const parsed = spawnSync("fish", ["--no-execute", file], { encoding: "utf8" });

@@ -62,5 +62,8 @@ export async function* listItems<T>(
 export async function allItems<T>(api: Api, route: ListRoute<T>, query: ListQuery = {}): Promise<ListBatch<T>> {
   const batches: ListBatch<T>[] = [];
   for await (const batch of listItems(api, route, query)) batches.push(batch);
-  return { index: batches.reduce((low, { index }) => Math.min(low, index), Infinity), items: batches.flatMap(({ items }) => items) };
+  return {
+    index: batches.reduce((low, { index }) => Math.min(low, index), Infinity),
+    items: batches.flatMap(({ items }) => items),
+  };
 }

@@ -27,6 +27,7 @@ const patiently = { timeout: 60_000, interval: 300 };
 describe("agents, as an operator sees them", { timeout: 120_000 }, () => {
   const operator = new Operator("roster", toml(3));
   operator.env["AETHER_SECRET_ROSTER"] = "5f0c1e7a9b3d48c2a6e0f4b8d2c6a1e3";
+  operator.runMs = 600_000;
   const boxes = new Map<string, ChildProcess>();
   let token: Token;
   let watch: Running;
@@ -173,7 +174,7 @@ describe("agents, as an operator sees them", { timeout: 120_000 }, () => {
     await says("cluster destroy roster --yes");
     writeFileSync(operator.file, toml(1));
     const told = await says(`cluster bootstrap --config ${operator.file} --from-backup ${copy}@${commit}`);
-    for (const name of ["web", "db"]) startBox(name, /AETHER_JOIN=(\S+)/.exec(told)?.[1]);
+    for (const name of ["web", "db"]) startBox(name, /agent join '(\S+)'/.exec(told)?.[1]);
     const agents = async () => (await json<StatusView>("cluster status")).agents;
     await expect.poll(agents, patiently).toMatchObject({ settled: true, unknown: 0, revoked: 1 });
     await expect.poll(async () => (await json<NodeAnswer>("node show db")).duty, patiently).toBe("decommissioned");

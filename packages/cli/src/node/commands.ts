@@ -165,22 +165,3 @@ export const nodeCommands: readonly CommandSpec[] = [
     load: () => import("./logs.ts"),
   },
 ];
-
-export const abandonCommand: CommandSpec = {
-  path: ["agent", "abandon"],
-  summary: "Stop waiting for agents that have not reported since a recovery",
-  about:
-    "After a recovery, or a bootstrap from a backup, no agent starts or stops anything\n" +
-    "until all have reported. This lists the missing ones and asks before it goes on.",
-  examples: [
-    { line: "aether agent abandon --dry-run", about: "who is missing?" },
-    { line: "aether agent abandon", about: "go on without them" },
-  ],
-  args: [],
-  flags: [
-    { name: "dry-run", kind: "switch", about: "only list them" },
-    { name: "yes", short: "y", kind: "switch", about: "do not ask" },
-  ],
-  outputs: tableAndJson,
-  load: () => import("./abandon.ts"),
-};

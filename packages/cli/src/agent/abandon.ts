@@ -8,9 +8,9 @@ import { counted } from "../shell/counted.ts";
 import { exit } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import { renderTable } from "../shell/table.ts";
-import { nodeColumns } from "./columns.ts";
-import { readActiveAgents } from "./roster.ts";
-import { withAgents } from "./with-agents.ts";
+import { nodeColumns } from "../node/columns.ts";
+import { readActiveAgents } from "../node/roster.ts";
+import { withAgents } from "../node/with-agents.ts";
 
 const shownMax = 50;
 
