@@ -96,7 +96,11 @@ export async function caOfKey(caKey: string, clusterName: string, certificate: s
   if (!new X509Certificate(certificate).checkPrivateKey(createPrivateKey(caKey)))
     throw new RangeError(`the secret or key is not that of the CA of ${clusterName}`);
   const { x509, keys, subject } = await loadSigner(caKey, clusterName);
-  const certifyLeaf = async (leaf: Leaf, publicKey: webcrypto.CryptoKey): Promise<string> => {
+  const noCa = new x509.BasicConstraintsExtension(false, undefined, true);
+  const keyUsage = new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true);
+  const issuerKey = await x509.AuthorityKeyIdentifierExtension.create(keys.publicKey);
+  const certifyLeaf = async (leaf: Leaf, key: webcrypto.CryptoKey): Promise<string> => {
+    const publicKey = await x509.PublicKey.create(key);
     const now = Date.now();
     const issued = await x509.X509CertificateGenerator.create({
       serialNumber: freshSerial(),
@@ -108,12 +112,12 @@ export async function caOfKey(caKey: string, clusterName: string, certificate: s
       publicKey,
       signingKey: keys.privateKey,
       extensions: [
-        new x509.BasicConstraintsExtension(false, undefined, true),
-        new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+        noCa,
+        keyUsage,
         new x509.ExtendedKeyUsageExtension([...leaf.usages]),
         new x509.SubjectAlternativeNameExtension([...leaf.names]),
         await x509.SubjectKeyIdentifierExtension.create(publicKey),
-        await x509.AuthorityKeyIdentifierExtension.create(keys.publicKey),
+        issuerKey,
       ],
     });
     return endLine(issued.toString("pem"));

@@ -2,7 +2,7 @@
  * How many connections the server keeps. Each is an open file, and a member whose log cannot open one more ends: so clients get what files,
  * other members and a reserve for the disk leave. When that is used up, the client that has been idle longest makes room for a new one.
  */
-import { readdirSync } from "node:fs";
+import { readdirSync, statSync } from "node:fs";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { Role } from "@aether/core/kernel/event";
@@ -153,7 +153,8 @@ export const ownConnections = (onFull: ConnectionsOptions["onFull"]): Connection
 /** To look takes one file: when there is none left, all are open. */
 function countOpenFiles(): number {
   try {
-    return readdirSync("/proc/self/fd").length;
+    // Since Linux 6.2 the size is the count. Listing the sockets of thousands of agents takes milliseconds.
+    return statSync("/proc/self/fd").size || readdirSync("/proc/self/fd").length;
   } catch {
     return Number.MAX_SAFE_INTEGER;
   }

@@ -1,13 +1,26 @@
 /** The cluster's CA, as far as agents need it. */
-import { createPublicKey, type KeyObject } from "node:crypto";
-import { keyDigest } from "../agent/keys.ts";
+import { createPublicKey, hash, type KeyObject } from "node:crypto";
 import type { ClusterCa } from "../identity/cluster-ca.ts";
 import { certificateDays, type AgentKey, type Authority } from "./ports.ts";
 
-export const agentKeyOf = (key: KeyObject): AgentKey => ({
-  digest: keyDigest(key),
-  publicKey: key.export({ type: "spki", format: "pem" }).toString(),
-});
+/** The DER of every P-256 SubjectPublicKeyInfo up to its coordinates (RFC 5480, uncompressed). */
+const p256Head = Buffer.from("3059301306072a8648ce3d020106082a8648ce3d03010703420004", "hex");
+
+/** Runs for each handshake, so it avoids OpenSSL 3's slow DER and PEM encoders. */
+export function agentKeyOf(key: KeyObject): AgentKey {
+  const { x, y } = isP256(key) ? key.export({ format: "jwk" }) : {};
+  const der =
+    x === undefined || y === undefined
+      ? key.export({ type: "spki", format: "der" })
+      : Buffer.concat([p256Head, Buffer.from(x, "base64url"), Buffer.from(y, "base64url")]);
+  const lines = der.toString("base64").match(/.{1,64}/g) ?? [];
+  return {
+    digest: hash("sha256", der),
+    publicKey: ["-----BEGIN PUBLIC KEY-----", ...lines, "-----END PUBLIC KEY-----\n"].join("\n"),
+  };
+}
+
+const isP256 = (key: KeyObject): boolean => key.asymmetricKeyDetails?.namedCurve === "prime256v1";
 
 /** Opens the CA at the first use, and again after a failure. */
 export function keepAuthority(clusterId: string, open: () => Promise<ClusterCa>): () => Promise<Authority> {
@@ -30,7 +43,7 @@ async function readRequest(pem: string): Promise<AgentKey | null> {
   try {
     const request = new x509.Pkcs10CertificateRequest(pem);
     const key = createPublicKey({ key: Buffer.from(request.publicKey.rawData), type: "spki", format: "der" });
-    return key.asymmetricKeyDetails?.namedCurve === "prime256v1" && (await request.verify()) ? agentKeyOf(key) : null;
+    return isP256(key) && (await request.verify()) ? agentKeyOf(key) : null;
   } catch {
     return null;
   }
