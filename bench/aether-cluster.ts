@@ -23,11 +23,20 @@ interface MemberAnswer {
   readonly first: number;
 }
 
-/** Forms a cluster of `program`, a bundled aetherd. Nothing is left behind when it rejects. */
-export async function startAether(program: string, nodeArguments: NodeArguments = () => []): Promise<BenchCluster> {
+export interface AetherCluster extends BenchCluster {
+  readonly harness: ClusterHarness;
+}
+
+/** Forms a cluster of `program`, a bundled aetherd. `signs`: agents can join it. Nothing is left behind when it rejects. */
+export async function startAether(
+  program: string,
+  nodeArguments: NodeArguments = () => [],
+  signs = false,
+): Promise<AetherCluster> {
   const harness = await makeClusterHarness({
     size: 3,
     raft,
+    signs,
     program,
     historyKeep: keepDefault,
     nodeArguments: (member) => nodeArguments(member - 1),
@@ -35,7 +44,7 @@ export async function startAether(program: string, nodeArguments: NodeArguments 
   try {
     await harness.form();
     const operator = await harness.material("operator", "bench");
-    return clusterOf(harness, operator);
+    return Object.assign(clusterOf(harness, operator), { harness });
   } catch (cause) {
     await harness.dispose();
     throw cause;

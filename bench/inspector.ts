@@ -1,6 +1,6 @@
 /**
  * Looks into a running daemon over V8's inspector: how often functions were called, and how large the heap is after a
- * collection. For guards only: counting calls slows a process down.
+ * collection. Counting calls slows a process down.
  */
 import { WebSocket } from "ws";
 

@@ -20,6 +20,8 @@ export interface BenchOptions {
   readonly rowsMost: number;
   /** Of constant load, for the heap's guard. */
   readonly minutes: number;
+  /** With real sessions. */
+  readonly agents: number;
   readonly etcd: boolean;
   /** Bundled daemons that are compared; the first is the one that single-cluster parts use. */
   readonly builds: readonly { readonly name: string; readonly program: string }[];
@@ -52,6 +54,7 @@ const numbers = {
   rows: { full: 100_000, quick: 2_000, about: "rows that those events are over" },
   "entries-most": { full: 5_000_000, quick: 40_000, about: "entries that growth goes up to" },
   "rows-most": { full: 1_000_000, quick: 20_000, about: "rows that growth and snapshot go up to" },
+  agents: { full: 5_000, quick: 300, about: "agents with real sessions, at least 100" },
   minutes: { full: 3, quick: 0.5, about: "minutes of constant load for the heap's guard" },
 } as const;
 type NumberName = keyof typeof numbers;
@@ -118,10 +121,12 @@ export function parseBench(args: readonly string[], defaults: Defaults): Parsed 
     entriesMost: number("entries-most"),
     rowsMost: number("rows-most"),
     minutes: number("minutes"),
+    agents: number("agents"),
     etcd: !values["no-etcd"],
     builds: builds.length > 0 ? builds : [{ name: "aether", program: defaults.program }],
     out: values.out ?? (quick || builds.length > 0 ? defaults.scratch : defaults.results),
   };
+  if (options.agents < 100) wrong.push("--agents");
   if (wrong.length > 0) return { ok: false, why: `not a fit value of ${[...new Set(wrong)].join(", ")}` };
   return { ok: true, request: { parts, help, options } };
 }

@@ -1,6 +1,7 @@
 /** `npm run bench -- page`: writes the measured blocks of docs/speed.md, and the curves, from the results on disk. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
+import { agentsBlock } from "./agents/tables.ts";
 import { writeCurves } from "./curves.ts";
 import { loadResult, type PartName, type PointsData, type Results, type Saved } from "./results.ts";
 import {
@@ -12,14 +13,13 @@ import {
   growthTable,
   guardsTable,
   listsTable,
-  markdown,
   memoryTable,
   rateTable,
   residentLine,
   restartTable,
   snapshotTable,
 } from "./table.ts";
-import { targetRows, type Measured } from "./targets.ts";
+import { targetRows, targetsTable, type Measured } from "./targets.ts";
 
 const begin = (name: string): string => `<!-- measured: ${name} -->`;
 const end = "<!-- /measured -->";
@@ -29,6 +29,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   commits: (data) => pointsBlock(data, true),
   reads: (data) => pointsBlock(data, false),
   lists: listsTable,
+  agents: agentsBlock,
   failover: failoverTable,
   restart: restartTable,
   memory: memoryTable,
@@ -60,16 +61,7 @@ export function partBlock<P extends PartName>(part: P, saved: Saved<Results[P]> 
   return [origin(saved), blocks[part](saved.data)].join("\n\n");
 }
 
-export const targetsBlock = (measured: Measured): string =>
-  markdown([
-    ["what", "wanted", "reached", "verdict"],
-    ...targetRows(measured).map(({ what, wanted, reached, verdict }) => [
-      what,
-      wanted,
-      reached,
-      verdict === "missed" ? "**missed**" : verdict,
-    ]),
-  ]);
+export const targetsBlock = (measured: Measured): string => targetsTable(targetRows(measured));
 
 /** Replaces every named block of the page; throws when a block of the page has no text or an end is missing. */
 export function withBlocks(page: string, texts: Readonly<Record<string, string>>): string {

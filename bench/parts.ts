@@ -1,4 +1,5 @@
 /** Every part of the bench, in the order in which they run, whatever the order they were asked in. */
+import { measureAgents } from "./agents/measure.ts";
 import { measureBackup } from "./backup.ts";
 import { measureBringBack } from "./bring-back.ts";
 import { measureClouds } from "./clouds.ts";
@@ -59,6 +60,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 1,
     scene: null,
     measure: measureLists,
+  }),
+  part({
+    name: "agents",
+    about: "5,000 agents: joins, cost, views, a reconnect storm, beside plain websockets (needs 12,000 open files)",
+    minutes: 6,
+    quickMinutes: 0.9,
+    scene: null,
+    measure: measureAgents,
   }),
   part({
     name: "memory",

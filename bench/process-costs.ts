@@ -3,7 +3,7 @@
  * counted by perf where it may be used. The same for every side, so that nobody's own counters are believed.
  */
 import { spawn } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 
 /** Clock ticks a second of /proc/<pid>/stat: 100 on every Linux that Node runs on. */
 const ticksPerSecond = 100;
@@ -22,6 +22,10 @@ function cpuSecondsOf(pid: number): number {
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
 }
+
+/** Of the threads that live, from the scheduler's nanoseconds: clock ticks are too coarse for an idle process. */
+export const cpuMsOf = (pid: number): number =>
+  readdirSync(`/proc/${pid}/task`).reduce((ms, task) => ms + fieldOf(pid, `task/${task}/schedstat`, /^(\d+)/) / 1e6, 0);
 
 const fieldOf = (pid: number, file: string, pattern: RegExp): number =>
   Number(pattern.exec(readFileSync(`/proc/${pid}/${file}`, "utf8"))?.[1] ?? Number.NaN);

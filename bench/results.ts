@@ -1,6 +1,7 @@
 /** Results on disk: one JSON file per part, so that each can be measured again by itself. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { AgentsData } from "./agents/figures.ts";
 import type { LoadResult } from "./load.ts";
 import type { Costs } from "./process-costs.ts";
 
@@ -220,6 +221,7 @@ export interface Results {
   readonly commits: PointsData;
   readonly reads: PointsData;
   readonly lists: ListsData;
+  readonly agents: AgentsData;
   readonly failover: FailoverData;
   readonly restart: RestartData;
   readonly memory: MemoryData;

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startAether, type NodeArguments } from "./aether-cluster.ts";
+import { startAether, type AetherCluster, type NodeArguments } from "./aether-cluster.ts";
 import { etcdMissing, startEtcd } from "./etcd/etcd-cluster.ts";
 import type { BenchCluster } from "./load.ts";
 import type { BenchOptions } from "./options.ts";
@@ -78,7 +78,10 @@ export class Stage {
 
   /** An empty cluster of every build and of etcd; each is ended before the next one starts. */
   async *oneByOne(): AsyncGenerator<NamedCluster> {
-    const sides = this.options.builds.map(({ name, program }) => ({ name, start: () => this.aether(program) }));
+    const sides = this.options.builds.map(({ name, program }) => ({
+      name,
+      start: (): Promise<BenchCluster> => this.aether(program),
+    }));
     if (this.#withEtcd) sides.push({ name: "etcd", start: () => this.#etcd() });
     for (const { name, start } of sides) {
       const cluster = await start();
@@ -88,9 +91,13 @@ export class Stage {
   }
 
   /** A cluster of our own for one part; end() it. Default: of the first build. */
-  async aether(program = this.options.builds[0]?.program ?? "", nodeArguments?: NodeArguments): Promise<BenchCluster> {
+  async aether(
+    program = this.options.builds[0]?.program ?? "",
+    nodeArguments?: NodeArguments,
+    signs = false,
+  ): Promise<AetherCluster> {
     say(`starting three members of ${program}`);
-    return this.#watch(await startAether(program, nodeArguments));
+    return this.#watch(await startAether(program, nodeArguments, signs));
   }
 
   async #etcd(): Promise<BenchCluster> {
@@ -99,7 +106,7 @@ export class Stage {
     return this.#watch(await startEtcd(mkdtempSync(join(this.#folder, "etcd-"))));
   }
 
-  #watch(cluster: BenchCluster): BenchCluster {
+  #watch<C extends BenchCluster>(cluster: C): C {
     this.#running.add(cluster);
     return cluster;
   }

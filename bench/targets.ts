@@ -1,7 +1,7 @@
 /** What was wanted, what was reached. Pure: from results alone, so that no hand writes a verdict. */
 import type { Guard, GrowthPoint, Results, Saved } from "./results.ts";
 import { highest, median, sum } from "./statistics.ts";
-import { figure, fixed, whole } from "./table.ts";
+import { figure, fixed, markdown, whole } from "./table.ts";
 
 export interface TargetRow {
   readonly what: string;
@@ -215,3 +215,9 @@ const guarded = (guards: readonly Guard[]): Outcome => ({
   reached: `${guards.filter(({ holds }) => holds).length} of ${guards.length}`,
   verdict: guards.every(({ holds }) => holds) ? "reached" : "missed",
 });
+
+export const targetsTable = (rows: readonly TargetRow[]): string =>
+  markdown([
+    ["what", "wanted", "reached", "verdict"],
+    ...rows.map(({ what, wanted, reached, verdict }) => [what, wanted, reached, verdict === "missed" ? "**missed**" : verdict]),
+  ]);

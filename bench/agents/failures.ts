@@ -1,0 +1,78 @@
+/** Agents die, alone and together with the leader. */
+import { monitorEventLoopDelay } from "node:perf_hooks";
+import { pause } from "../stage.ts";
+import { highest, lowest } from "../statistics.ts";
+import type { Box } from "./box.ts";
+import type { Detection, Storm } from "./figures.ts";
+import type { Fleet } from "./fleet.ts";
+import { inParallel } from "./meters.ts";
+
+export type Verdict = "suspected" | "lost";
+
+export const victims = 20;
+const detectionMsMax = 120_000;
+
+/** Kills agents now. The times are those of the log's entries, so the rows are read only once a second. */
+export async function detection(fleet: Fleet, until: Verdict): Promise<Detection> {
+  const [killed, killedAt] = [fleet.kill(victims), Date.now()];
+  const seen = { suspected: new Map<Box, number>(), lost: new Map<Box, number>() };
+  while (seen[until].size < killed.length) {
+    if (Date.now() - killedAt > detectionMsMax)
+      throw new Error(`only ${seen[until].size} of ${killed.length} killed agents were ${until}`);
+    await pause(1_000);
+    await inParallel(killed, async (box) => {
+      const { row, at } = await fleet.rowOf(box);
+      if (row.contact === "suspected" || row.contact === "lost") seen[row.contact].set(box, at - killedAt);
+    });
+  }
+  return { suspectedMs: [...seen.suspected.values()], lostMs: [...seen.lost.values()] };
+}
+
+/** The leader stays dead. A process of its own writes all the while, so a busy load cannot falsify the commits' times. */
+export async function storm(fleet: Fleet, until: Verdict): Promise<Storm> {
+  const { cluster, boxes } = fleet;
+  const before = await fleet.leader();
+  const probe = await cluster.probe(50);
+  const delay = monitorEventLoopDelay();
+  delay.enable();
+  try {
+    const [began, killedAt] = [performance.now(), Date.now()];
+    const dying = [detection(fleet, until), cluster.signal(before.place, "SIGKILL")] as const;
+    for (const box of boxes) {
+      box.faults.length = 0;
+      box.cut();
+    }
+    const [confirmedAt, detected] = await Promise.all([fleet.confirmed(began).then(() => performance.now()), ...dying]);
+    // A write of the kill's own milliseconds may still have reached the old leader.
+    const writes = probe.samples.filter(({ asked }) => asked > killedAt + 100);
+    const resumedAt = lowest(writes.map(({ acknowledged }) => acknowledged));
+    let wronglySuspected = 0;
+    await inParallel(boxes, async (box) => {
+      if ((await fleet.rowOf(box)).row.contactIndex > before.applied) wronglySuspected += 1;
+    });
+    return {
+      ...detected,
+      agents: boxes.length,
+      dials: Object.fromEntries(
+        [
+          ...Map.groupBy(
+            boxes.flatMap(({ faults }) => faults),
+            String,
+          ),
+        ].map(([why, all]) => [why, all.length]),
+      ),
+      elections: (await fleet.leader()).term - before.term,
+      firstCommitMs: resumedAt - killedAt,
+      slowestCommitMs: highest(
+        writes.filter(({ asked }) => asked > resumedAt).map(({ asked, acknowledged }) => acknowledged - asked),
+      ),
+      confirmedMs: confirmedAt - began,
+      loadStallMs: delay.max / 1e6,
+      wronglySuspected,
+      leasesLapsed: boxes.filter((box) => box.lapsed(began)).length,
+    };
+  } finally {
+    delay.disable();
+    await probe.stop();
+  }
+}

@@ -1,0 +1,100 @@
+/** A cluster, its agents, and an operator's connection to it. */
+import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
+import { leaseMs } from "@aether/core/agent-protocol/times";
+import { tokenIdOf } from "@aether/core/agent-protocol/token";
+import { CreateAgentToken } from "@aether/core/agent-token/commands";
+import { agents, type AgentRow } from "@aether/core/agent/state";
+import type { Command } from "@aether/core/kernel/command";
+import type { Stored } from "@aether/core/kernel/world";
+import { makeKey, makeToken } from "@aether/node/agent/keys";
+import { openStreamClient, type StreamClient } from "@aether/node/client/stream-client";
+import { clientTls, type TlsMaterial } from "@aether/node/identity/tls";
+import { eventually } from "@aether/node/testing/cluster-harness";
+import { joinTestAgent } from "@aether/node/testing/test-agent";
+import type { AetherCluster } from "../aether-cluster.ts";
+import { ask } from "../member-http.ts";
+import { Box } from "./box.ts";
+import type { AgentsData } from "./figures.ts";
+import { inParallel, spentOn } from "./meters.ts";
+
+export class Fleet {
+  readonly cluster: AetherCluster;
+  /** The members' ports for agents. */
+  readonly addresses: readonly string[];
+  /** Those that were not killed. */
+  readonly boxes: Box[] = [];
+  readonly #operator: TlsMaterial;
+  readonly #client: StreamClient;
+  #named = 0;
+
+  constructor(cluster: AetherCluster, operator: TlsMaterial) {
+    const { nodes, clusterId } = cluster.harness;
+    const endpoints = nodes.map(({ address }) => address);
+    this.cluster = cluster;
+    this.addresses = endpoints.map(agentAddressOf);
+    this.#operator = operator;
+    this.#client = openStreamClient({ endpoints, tls: clientTls(operator, { clusterId }), deadlineMs: 30_000 });
+  }
+
+  /** Joins boxes at all members in turn, and starts them. Only the joins are timed. */
+  async add(count: number): Promise<AgentsData["joins"]> {
+    const { harness, pids } = this.cluster;
+    const { text, hash } = makeToken(harness.clusterId, harness.ca.certificate);
+    await this.submit(CreateAgentToken.of(tokenIdOf(hash), { hash, uses: count }));
+    const keys = Array.from({ length: count }, makeKey);
+    const { ms, cpuMs } = await spentOn(pids, () =>
+      inParallel(keys, async (key) => {
+        const n = this.#named++;
+        const identity = await joinTestAgent(this.addresses[n % this.addresses.length]!, text, `box-${n}`, key);
+        if ("reason" in identity) throw new Error(`box-${n} did not join: ${identity.message}`);
+        this.boxes.push(new Box(identity, key));
+      }),
+    );
+    await inParallel(this.boxes.slice(-count), (box) => box.start());
+    await this.confirmed(0);
+    return { count, perSecond: (1_000 * count) / ms, cpuMs: cpuMs / count };
+  }
+
+  /** Waits until all have a session, elsewhere than at `dead`, and a lease for a heartbeat that they sent after `since`. */
+  async confirmed(since: number, dead?: string): Promise<void> {
+    const holds = (box: Box): boolean => box.leaseUntil > since + leaseMs && box.member !== null && box.member !== dead;
+    await eventually("all agents are confirmed", 120_000, () => this.boxes.every(holds) || undefined);
+  }
+
+  /** Closes the sockets of the last ones without a word, as SIGKILL does. */
+  kill(count: number): readonly Box[] {
+    const killed = this.boxes.splice(-count);
+    for (const box of killed) box.stop();
+    return killed;
+  }
+
+  submit(command: Command): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#client.submit(command, crypto.randomUUID(), (answer) =>
+        answer.ok ? resolve() : reject(new Error(`${command.type} was refused: ${answer.rejection.message}`)),
+      );
+    });
+  }
+
+  rowOf({ name }: Box): Promise<Stored<AgentRow>> {
+    return new Promise((resolve, reject) => {
+      this.#client.get(agents.name, name, (read) =>
+        read.ok && read.stored !== null
+          ? resolve(read.stored as Stored<AgentRow>)
+          : reject(new Error(`cannot read ${name}: ${JSON.stringify(read)}`)),
+      );
+    });
+  }
+
+  async leader(): Promise<{ readonly place: number; readonly term: number; readonly applied: number }> {
+    const place = await this.cluster.leader();
+    const answer = await ask(this.cluster.harness.nodes[place]!.address, this.#operator, "GET", "/v1/member");
+    if (answer?.status !== 200) throw new Error("the leader does not answer");
+    return { ...(answer.body as { readonly term: number; readonly applied: number }), place };
+  }
+
+  stop(): void {
+    for (const box of this.boxes) box.stop();
+    this.#client.close();
+  }
+}

@@ -1,0 +1,44 @@
+/** The goals for agents, judged from the figures alone. */
+import { median, sum } from "../statistics.ts";
+import { fixed, whole } from "../table.ts";
+import type { TargetRow } from "../targets.ts";
+import type { AgentsData, CommitRound, IdleStep } from "./figures.ts";
+
+/** A figure that is missing, or that noise has made negative, proves nothing. */
+function atMost(what: string, value: number, limit: number, unit: string): TargetRow {
+  const wanted = `≤ ${limit}${unit}`;
+  if (!(Number.isFinite(value) && value >= 0)) return { what, wanted, reached: "", verdict: "not measured" };
+  return { what, wanted, reached: `${fixed(value, unit === "" ? 0 : 2)}${unit}`, verdict: value <= limit ? "reached" : "missed" };
+}
+
+/** The cost of one agent in the largest fleet, relative to that in the next smaller one. */
+function growth(idle: readonly IdleStep[], key: "cpu" | "residentMiB"): number {
+  const each = (step: IdleStep | undefined): number =>
+    step === undefined ? Number.NaN : (sum(step[key]) - sum(idle[0]?.[key] ?? [])) / step.agents;
+  return each(idle.at(-2)) > 0 ? each(idle.at(-1)) / each(idle.at(-2)) : Number.NaN;
+}
+
+export function agentGoals({ floor, member, idle, views, commits, storm, inProcess }: AgentsData): readonly TargetRow[] {
+  const withAgents = (key: keyof CommitRound): number =>
+    median(commits.with.map((round) => round[key])) / median(commits.without.map((round) => round[key]));
+  const sizes = (steps: readonly { readonly agents: number }[]): string =>
+    `at ${whole(steps.at(-1)?.agents ?? 0)} against ${whole(steps[0]?.agents ?? 0)}`;
+  const cpuEach = inProcess.map(({ cpu, agents }) => cpu / agents);
+  const largest = idle.at(-1)!;
+  return [
+    atMost("time for all handshakes, against the floor", floor.handshakesPerSecond / member.handshakesPerSecond, 1.3, "×"),
+    atMost("memory of a session, against the floor", member.sessionKiB / floor.sessionKiB, 1.3, "×"),
+    atMost("CPU of sessions, against the floor with the same traffic", member.cpu / floor.cpu, 1.3, "×"),
+    atMost("CPU of sessions, against the floor with sparse traffic", member.cpu / floor.sparseCpu, 1.3, "×"),
+    atMost(`the leader's whole CPU with ${whole(largest.agents)} idle agents`, largest.cpu[0]!, 10, " % of a core"),
+    atMost("single change to view, p99", views.alone.fromSubmission.p99, 50, " ms"),
+    atMost(`CPU per agent ${sizes(idle.slice(-2))}`, growth(idle, "cpu"), 1, "×"),
+    atMost(`memory per agent ${sizes(idle.slice(-2))}`, growth(idle, "residentMiB"), 1, "×"),
+    atMost(`CPU per agent ${sizes(inProcess)}, in process`, cpuEach.at(-1)! / cpuEach[0]!, 1, "×"),
+    atMost("commit rate lost to agents", Math.max(0, 100 * (1 - withAgents("perSecond"))), 5, " %"),
+    atMost("commit p99 with agents against without", withAgents("p99"), 1.05, "×"),
+    atMost("elections in the storm", storm.elections, 1, ""),
+    atMost("live agents suspected in the storm", storm.wronglySuspected, 0, ""),
+    atMost("agents whose lease lapsed in the storm", storm.leasesLapsed, 0, ""),
+  ];
+}

@@ -1,0 +1,135 @@
+/** The part `agents`, step by step. The method is in docs/speed.md. */
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { beatMs } from "@aether/core/agent-protocol/times";
+import { daemonNodeOptions } from "@aether/node/process/node-options";
+import { readOpenFilesMax } from "@aether/node/process/usage";
+import { freePort } from "@aether/node/testing/cluster-harness";
+import type { BenchCluster } from "../load.ts";
+import { residentMiB } from "../process-costs.ts";
+import { say, type Stage } from "../stage.ts";
+import { detection, storm, victims } from "./failures.ts";
+import type { AgentsData, CommitRound, IdleStep, InProcessStep } from "./figures.ts";
+import { Fleet } from "./fleet.ts";
+import { cpuDuring, inspectArguments, spentOn, type Window } from "./meters.ts";
+import { sample } from "./sample.ts";
+import { floorCosts, memberCosts } from "./session-costs.ts";
+import { viewTimes } from "./views.ts";
+
+/** A full window holds one heartbeat with telemetry and one without, of each agent. */
+const plans = {
+  full: {
+    window: { settleMs: beatMs + 1_000, ms: 2 * beatMs },
+    until: "lost",
+    inProcess: [5_000, 10_000, 20_000],
+    heartbeats: 400_000,
+  },
+  quick: { window: { settleMs: 0, ms: 1_000 }, until: "suspected", inProcess: [1_000, 5_000], heartbeats: 20_000 },
+} as const;
+const inFlight = 64;
+
+export async function measureAgents(stage: Stage): Promise<AgentsData> {
+  const { agents, quick } = stage.options;
+  const files = 2 * agents + 2_000;
+  if ((readOpenFilesMax() ?? Infinity) < files)
+    throw new Error(`${agents} agents need ${files} open files: raise ulimit -n, or lower --agents`);
+  const inspectorPorts = [await freePort(), await freePort(), await freePort()];
+  const cluster = await stage.aether(undefined, (place) => inspectArguments(inspectorPorts[place]!), true);
+  const fleet = new Fleet(cluster, await cluster.harness.material("operator", "bench"));
+  const real = await overSockets(stage, fleet, inspectorPorts).finally(() => fleet.stop());
+  await stage.end(cluster);
+  const plan = plans[quick ? "quick" : "full"];
+  const inProcess: InProcessStep[] = [];
+  for (const count of plan.inProcess)
+    inProcess.push(await step(`${count} agents in process`, inProcessStep(count, plan.heartbeats)));
+  return { ...real, inProcess };
+}
+
+async function overSockets(
+  stage: Stage,
+  fleet: Fleet,
+  inspectorPorts: readonly number[],
+): Promise<Omit<AgentsData, "inProcess">> {
+  const { agents, quick } = stage.options;
+  const { window, until } = plans[quick ? "quick" : "full"];
+  // The row by which a restarted member shows that it serves.
+  await fleet.cluster.load({ inFlight: 1, total: 1, warm: 0 });
+  const idle = [await step("no agents", idleStep(fleet, window))];
+  const batches: AgentsData["joins"][] = [];
+  for (const size of [...[100, 1_000].filter((each) => each < agents), agents]) {
+    batches.push(await step(`joins up to ${size}`, fleet.add(size - fleet.boxes.length)));
+    idle.push(await step(`${size} idle agents`, idleStep(fleet, window)));
+  }
+  await fleet.add(2 * victims);
+  const sessions = Math.floor(0.4 * agents);
+  const floor = await step(`${sessions} sessions at the floor`, floorCosts(fleet.cluster.harness, sessions, window));
+  const member = await step(`${sessions} sessions at one member`, memberCosts(fleet, inspectorPorts, sessions, window));
+  const underLoad = async (): Promise<Pick<AgentsData, "views" | "commits">> => ({
+    views: {
+      alone: await step("single changes", viewTimes(fleet, 50, window.ms)),
+      loaded: await step("1,000 changes a second", viewTimes(fleet, 1_000, window.ms)),
+    },
+    commits: await step("commits with and without agents", commits(stage, fleet.cluster)),
+  });
+  const [detected, loaded] = await Promise.all([detection(fleet, until), underLoad()]);
+  return {
+    telemetryBytes: JSON.stringify(sample).length,
+    joins: batches.at(-1)!,
+    idle,
+    sessions,
+    floor,
+    member,
+    ...loaded,
+    detection: detected,
+    storm: await step("the storm", storm(fleet, until)),
+  };
+}
+
+function step<T>(what: string, work: Promise<T>): Promise<T> {
+  say(`  ${process.uptime().toFixed(0).padStart(4)} s  ${what}`);
+  return work;
+}
+
+async function idleStep(fleet: Fleet, window: Window): Promise<IdleStep> {
+  const { place, applied } = await fleet.leader();
+  const leaderFirst = <T>(all: readonly T[]): T[] => [...all.slice(place), ...all.slice(0, place)];
+  const pids = leaderFirst(fleet.cluster.pids);
+  return {
+    agents: fleet.boxes.length,
+    cpu: await Promise.all(pids.map((pid) => cpuDuring(pid, window))),
+    residentMiB: pids.map(residentMiB),
+    sessions: leaderFirst(fleet.addresses).map((address) => fleet.boxes.filter(({ member }) => member === address).length),
+    entries: (await fleet.leader()).applied - applied,
+  };
+}
+
+/** Twice the usual rounds, because the difference looked for is small. */
+async function commits(stage: Stage, withAgents: BenchCluster): Promise<AgentsData["commits"]> {
+  const { rounds, seconds, quick } = stage.options;
+  const clusters = { with: withAgents, without: await stage.aether(undefined, undefined, true) };
+  const warmUp = { inFlight, total: quick ? 2_000 : 40_000 };
+  await clusters.with.load(warmUp);
+  const total = Math.ceil((await clusters.without.load(warmUp)).perSecond * seconds);
+  const measured = { with: new Array<CommitRound>(), without: new Array<CommitRound>() };
+  const sides = ["with", "without"] as const;
+  for (let round = 0; round < (quick ? rounds : 2 * rounds); round++) {
+    for (const side of round % 2 === 0 ? sides : sides.toReversed()) {
+      const { result, cpuMs } = await spentOn(clusters[side].pids, () => clusters[side].load({ inFlight, total }));
+      measured[side].push({ perSecond: result.perSecond, p99: result.p99, cpuMs: (1_000 * cpuMs) / result.count });
+    }
+  }
+  await stage.end(clusters.without);
+  return { inFlight, ...measured };
+}
+
+export async function inProcessStep(agents: number, heartbeats: number): Promise<InProcessStep> {
+  const args = [
+    ...daemonNodeOptions,
+    "--expose-gc",
+    join(import.meta.dirname, "in-process.ts"),
+    String(agents),
+    String(heartbeats),
+  ];
+  return JSON.parse((await promisify(execFile)(process.execPath, args, { timeout: 120_000 })).stdout) as InProcessStep;
+}

@@ -1,0 +1,55 @@
+/** How the bench of agents drives work, and reads what it costs other processes. */
+import { inspect } from "../inspector.ts";
+import { cpuMsOf, residentMiB } from "../process-costs.ts";
+import { pause } from "../stage.ts";
+import { sum } from "../statistics.ts";
+
+/** How long heartbeats get to spread out, and how long CPU is then measured. */
+export interface Window {
+  readonly settleMs: number;
+  readonly ms: number;
+}
+
+const inFlight = 64;
+
+/** The first failure ends it. */
+export async function inParallel<T>(items: readonly T[], f: (item: T) => Promise<unknown>): Promise<void> {
+  // A generator, because a loop that throws closes it for all.
+  const shared = (function* () {
+    yield* items;
+  })();
+  const work = async (): Promise<void> => {
+    for (const item of shared) await f(item);
+  };
+  await Promise.all(Array.from({ length: inFlight }, work));
+}
+
+/** `cpuMs` is of all these processes together. */
+export async function spentOn<T>(
+  pids: readonly number[],
+  f: () => Promise<T>,
+): Promise<{ result: T; ms: number; cpuMs: number }> {
+  const [before, began] = [sum(pids.map(cpuMsOf)), performance.now()];
+  const result = await f();
+  return { result, ms: performance.now() - began, cpuMs: sum(pids.map(cpuMsOf)) - before };
+}
+
+/** Percent of a core. */
+export async function cpuDuring(pid: number, window: Window): Promise<number> {
+  await pause(window.settleMs);
+  const { ms, cpuMs } = await spentOn([pid], () => pause(window.ms));
+  return (100 * cpuMs) / ms;
+}
+
+export const inspectArguments = (port: number): readonly string[] => [
+  `--inspect=127.0.0.1:${port}`,
+  "--inspect-publish-uid=http",
+];
+
+/** Resident memory after a full collection. */
+export async function collectedKiB(pid: number, inspectorPort: number): Promise<number> {
+  const inspector = await inspect(inspectorPort, "");
+  await inspector.heapBytes().finally(() => inspector.close());
+  await pause(200);
+  return residentMiB(pid) * 1024;
+}

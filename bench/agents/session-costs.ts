@@ -1,0 +1,98 @@
+/** What the same number of sessions costs the floor, and a member. Both processes are new, so that neither has freed memory to fill. */
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { createSecureContext } from "node:tls";
+import { beatMs } from "@aether/core/agent-protocol/times";
+import { serverTls } from "@aether/node/identity/tls";
+import { daemonNodeOptions } from "@aether/node/process/node-options";
+import { eventually, freePort, type ClusterHarness } from "@aether/node/testing/cluster-harness";
+import { WebSocket } from "ws";
+import type { AgentsData, SessionCosts } from "./figures.ts";
+import type { Fleet } from "./fleet.ts";
+import { collectedKiB, cpuDuring, inParallel, inspectArguments, spentOn, type Window } from "./meters.ts";
+import { beatText } from "./sample.ts";
+
+const sparseMs = 10_000;
+
+/** Restarts a follower, and moves agents to it. */
+export async function memberCosts(
+  fleet: Fleet,
+  inspectorPorts: readonly number[],
+  sessions: number,
+  window: Window,
+): Promise<SessionCosts> {
+  const { cluster } = fleet;
+  const place = ((await cluster.leader()) + 1) % cluster.members.length;
+  const address = fleet.addresses[place]!;
+  await cluster.signal(place, "SIGKILL");
+  await fleet.confirmed(0, address);
+  cluster.start(place);
+  await eventually("the follower serves", 60_000, async () => (await cluster.serves(place)) || undefined);
+  const [pid, inspectorPort] = [cluster.members[place]!.pid!, inspectorPorts[place]!];
+  const emptyKiB = await collectedKiB(pid, inspectorPort);
+  const emptyCpu = await cpuDuring(pid, window);
+  const moved = fleet.boxes.slice(0, sessions);
+  const { ms, cpuMs } = await spentOn([pid], () => inParallel(moved, (box) => box.moveTo(address)));
+  const cpu = (await cpuDuring(pid, window)) - emptyCpu;
+  const there = fleet.boxes.filter(({ member }) => member === address).length;
+  if (there !== sessions) throw new Error(`the follower has ${there} sessions instead of ${sessions}`);
+  const sessionKiB = ((await collectedKiB(pid, inspectorPort)) - emptyKiB) / sessions;
+  return { handshakesPerSecond: (1_000 * sessions) / ms, handshakeCpuMs: cpuMs / sessions, sessionKiB, cpu };
+}
+
+export async function floorCosts(harness: ClusterHarness, sessions: number, window: Window): Promise<AgentsData["floor"]> {
+  const inspectorPort = await freePort();
+  const server = fork(join(import.meta.dirname, "floor-server.ts"), {
+    silent: true,
+    execArgv: [...daemonNodeOptions, ...inspectArguments(inspectorPort)],
+  });
+  const pid = server.pid!;
+  const sockets: WebSocket[] = [];
+  try {
+    server.send(serverTls(await harness.material("member", "floor")));
+    const [port] = (await once(server, "message", { signal: AbortSignal.timeout(30_000) })) as [number];
+    const { certificate: cert, key } = await harness.material("agent", "floor");
+    // Like an agent, the client does not send the CA's certificate along.
+    const options = {
+      secureContext: createSecureContext({ ca: [], cert, key }),
+      rejectUnauthorized: false,
+      perMessageDeflate: false,
+    };
+    const open = (): Promise<unknown> => {
+      const socket = new WebSocket(`wss://127.0.0.1:${port}`, options).on("error", () => undefined);
+      sockets.push(socket);
+      return once(socket, "open");
+    };
+    const emptyKiB = await collectedKiB(pid, inspectorPort);
+    const { ms, cpuMs } = await spentOn([pid], () => inParallel(Array.from({ length: sessions }), open));
+    const cpu = await sending(sockets, beatMs, beatText, cpuDuring(pid, window));
+    const sparseCpu = await sending(
+      sockets,
+      sparseMs,
+      () => Buffer.from(beatText(0)),
+      cpuDuring(pid, { ...window, settleMs: 0 }),
+    );
+    const sessionKiB = ((await collectedKiB(pid, inspectorPort)) - emptyKiB) / sessions;
+    if (sockets.some(({ readyState }) => readyState !== WebSocket.OPEN)) throw new Error("the floor lost sessions");
+    return { handshakesPerSecond: (1_000 * sessions) / ms, handshakeCpuMs: cpuMs / sessions, sessionKiB, cpu, sparseCpu };
+  } finally {
+    for (const socket of sockets) socket.terminate();
+    server.kill("SIGKILL");
+  }
+}
+
+/** Each socket sends at its own random phase, as agents do. */
+function sending<T>(
+  sockets: readonly WebSocket[],
+  everyMs: number,
+  message: (n: number) => string | Buffer,
+  until: Promise<T>,
+): Promise<T> {
+  const send = (at: number, n: number): void => {
+    sockets[at]!.send(message(n));
+    timers[at] = setTimeout(send, everyMs, at, n + 1);
+  };
+  const timers = sockets.map((_, at) => setTimeout(send, Math.random() * everyMs, at, at % 2));
+  return until.finally(() => timers.forEach(clearTimeout));
+}

@@ -1,0 +1,54 @@
+/** From a change of an agent's label until the agent acts on a view that has it. */
+import { LabelAgent } from "@aether/core/agent/commands";
+import { eventually } from "@aether/node/testing/cluster-harness";
+import { pause } from "../stage.ts";
+import { quantile } from "../statistics.ts";
+import type { Latency, ViewTimes } from "./figures.ts";
+import type { Fleet } from "./fleet.ts";
+
+interface Change {
+  readonly n: number;
+  readonly submitted: number;
+  acknowledged: number;
+  viewed: number;
+}
+
+const latency = (ms: readonly number[]): Latency => ({ p50: quantile(ms, 0.5), p99: quantile(ms, 0.99) });
+
+/** Submits at a fixed pace, whatever the answers do. Use each pace once: it names the label. */
+export async function viewTimes(fleet: Fleet, perSecond: number, ms: number): Promise<ViewTimes> {
+  const label = `pace-${perSecond}`;
+  const changes: Change[] = [];
+  const refusals: Error[] = [];
+  const targets = fleet.boxes.map((box) => {
+    const awaited: Change[] = [];
+    // One view may bring several changes.
+    box.onLabels = (labels) => {
+      while ((awaited[0]?.n ?? Infinity) <= Number(labels[label])) awaited.shift()!.viewed = performance.now();
+    };
+    return { name: box.name, awaited };
+  });
+  const began = performance.now();
+  for (let n = 0; n < (perSecond * ms) / 1_000; n++) {
+    const earlyMs = began + (1_000 * n) / perSecond - performance.now();
+    if (earlyMs > 0) await pause(earlyMs);
+    const { name, awaited } = targets[Math.floor(Math.random() * targets.length)]!;
+    const change = { n, submitted: performance.now(), acknowledged: 0, viewed: 0 };
+    changes.push(change);
+    awaited.push(change);
+    fleet.submit(LabelAgent.of(name, { labels: { [label]: String(n) } })).then(
+      () => (change.acknowledged = performance.now()),
+      (error: Error) => refusals.push(error),
+    );
+  }
+  const tookMs = Math.max(ms, performance.now() - began);
+  const isDone = ({ acknowledged, viewed }: Change): boolean => acknowledged > 0 && viewed > 0;
+  await eventually("every change is in its view", 60_000, () => refusals.length > 0 || changes.every(isDone) || undefined);
+  if (refusals[0] !== undefined) throw refusals[0];
+  return {
+    changes: changes.length,
+    perSecond: (1_000 * changes.length) / tookMs,
+    fromSubmission: latency(changes.map(({ submitted, viewed }) => viewed - submitted)),
+    fromAcknowledgement: latency(changes.map(({ acknowledged, viewed }) => Math.max(0, viewed - acknowledged))),
+  };
+}
