@@ -31,6 +31,8 @@ export class Agent {
   #saveFault = "";
   #sessionEpoch: Epoch = emptyView.epoch;
   #claimedAt: number;
+  /** Another boot took the name since the last claim, and may have overwritten any receipt. */
+  #contested = false;
   #leaving = false;
   #stopped = false;
 
@@ -128,7 +130,13 @@ export class Agent {
       this.#sessionEpoch = frame.epoch;
       this.#receipts.restart();
     }
-    this.#learn({ view: nextView(view, frame) });
+    const next = nextView(view, frame);
+    this.#contested ||= this.#hasName(view) && !this.#hasName(next);
+    this.#learn({ view: next });
+  }
+
+  #hasName(view: View): boolean {
+    return ownView(view, this.#told.identity.name)?.boot === this.#p.boot;
   }
 
   #takeCertificate({ certificate, succession }: Frame<"certificate">, clusterId: string): void {
@@ -148,15 +156,15 @@ export class Agent {
   }
 
   #confirmed(leaseUntil: number): void {
-    const { identity, view } = this.#told;
     const now = this.#p.clock.now();
-    if (ownView(view, identity.name)?.boot === this.#p.boot) this.#claimedAt = now;
+    if (this.#hasName(this.#told.view) && !this.#contested) this.#claimedAt = now;
     if (now - this.#claimedAt >= claimMs) {
       this.#p.log.warn("name-shared", {
         why: "another machine runs with this agent's key; revoke the node, and join each machine by itself",
       });
       this.#claimedAt = now;
-      this.#receipts.forget(`agent/${identity.name}`);
+      this.#contested = false;
+      this.#receipts.forget();
     }
     if (this.#leaving) this.leave();
     this.#receipts.retry();

@@ -58,9 +58,9 @@ export class Receipts {
     this.#failed.clear();
   }
 
-  /** Sends the thing's state again although it was recorded. */
-  forget(thing: string): void {
-    this.#recorded.delete(thing);
+  /** Sends all states again although they were recorded. */
+  forget(): void {
+    this.#recorded.clear();
   }
 
   /** A new session knows nothing of the frame under way. */

@@ -7,7 +7,7 @@ import { isSettled } from "@aether/core/generation/state";
 import { clusterId } from "@aether/core/testing/rules-bench";
 import { beforeEach, describe, expect, it } from "vitest";
 import { jobs, PlaceJob } from "./testing/job-noun.ts";
-import { connect, joinBox, type LabBox } from "./testing/lab-box.ts";
+import { connect, joinBox, LabBox } from "./testing/lab-box.ts";
 import { Lab } from "./testing/lab.ts";
 
 let lab: Lab;
@@ -159,6 +159,20 @@ describe("receipts", () => {
     expect(stateOf("web")).toBe("failed");
     box.tamper = (frame) => frame;
     await pass(10_000);
+    expect(stateOf("web")).toBe("running");
+  });
+
+  it.each([[[]], [["job/web"]]])("are sent again after a copy of the disk overwrote them (then running: %j)", async (running) => {
+    box.states = { "job/web": "running" };
+    await pass(6_000);
+    const copy = new LabBox(lab, { ...box.identity, addresses: [lab.members[1].address] });
+    copy.states = { "job/web": "failed" };
+    copy.start({ boot: "copy" });
+    await pass(1_000);
+    copy.agent.stop();
+    expect(stateOf("web")).toBe("failed");
+    box.running = running;
+    await pass(130_000);
     expect(stateOf("web")).toBe("running");
   });
 

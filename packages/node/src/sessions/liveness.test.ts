@@ -1,5 +1,5 @@
 /** Heartbeats, contact and leases, between the real agent, hub and leader. */
-import { leaseMs, leaseWaitMs } from "@aether/core/agent-protocol/times";
+import { leaseMs, leaseWaitMs, stopMs } from "@aether/core/agent-protocol/times";
 import { RevokeAgent } from "@aether/core/agent/commands";
 import { beforeEach, describe, expect, it } from "vitest";
 import { PlaceJob } from "./testing/job-noun.ts";
@@ -139,6 +139,15 @@ describe("a lease", () => {
     expect(box.hasLease).toBe(false);
     copy.agent.stop();
     expect(await timeUntil(() => box.hasLease, 200_000)).toBeLessThan(200_000);
+  });
+
+  it("waits for the other copy's also when cluster time is set ahead", async () => {
+    const copy = new LabBox(lab, { ...box.identity, addresses: [lab.members[1].address] });
+    copy.start({ boot: "copy" });
+    await timeUntil(() => box.row?.report?.stamp.boot === "copy");
+    lab.wallAheadMs += 60_000;
+    expect(await timeUntil(() => copy.hasLease)).toBeLessThan(40_000);
+    expect(lab.clock.now()).toBeGreaterThan(box.agent.orders.leaseUntil + stopMs);
   });
 
   it("of a revoked box runs out before the next holder of its name gets one", async () => {

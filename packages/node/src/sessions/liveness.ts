@@ -1,7 +1,7 @@
 /** The leader's side of heartbeats: it confirms them, renews leases, and turns silence into events. */
-import { beatMs, confirmMs, lostMs, relayMs, suspectedMs } from "@aether/core/agent-protocol/times";
+import { beatMs, confirmMs, leaseWaitMs, lostMs, relayMs, suspectedMs } from "@aether/core/agent-protocol/times";
 import { contactsMax, RecordAgentContact } from "@aether/core/agent/commands";
-import { agents } from "@aether/core/agent/state";
+import { agents, type AgentRow } from "@aether/core/agent/state";
 import type { Command } from "@aether/core/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
 import type { Contact } from "@aether/core/node/transitions";
@@ -58,12 +58,21 @@ interface RelayRecord {
   agents: number;
 }
 
+interface HeardRecord {
+  readonly at: number;
+  readonly relay: RelayRecord | null;
+  /** The row's, at that time. It changes when the name goes to another boot or key. */
+  readonly leaseFrom: number;
+  /** The same wait on the monotonic clock: cluster time may be set ahead. */
+  readonly waitsUntil: number;
+}
+
 /** What one leadership knows. All times are monotonic. */
 class Term {
   readonly #p: LivenessPorts;
   readonly #context: ControllerContext;
   /** Agents that are not lost, the longest silent first: a pass reads only those that are overdue. */
-  readonly #heard = new Map<string, { readonly at: number; readonly relay: RelayRecord | null }>();
+  readonly #heard = new Map<string, HeardRecord>();
   readonly #relays = new Map<string, RelayRecord>();
   /** Judged lost, which their rows do not say yet. They get no lease. */
   readonly #losing = new Set<string>();
@@ -85,13 +94,16 @@ class Term {
     relay.agents = Math.max(0.9 * relay.agents, (names.length * beatMs) / relayMs);
     relay.at = now;
     const withheld = names.filter((name) => {
-      const contact = this.#contactOf(name);
-      if (contact === null) return true;
+      const [row, before] = [this.#rowOf(name), this.#heard.get(name)];
+      if (row === undefined) return true;
+      const { contact, leaseFrom } = row;
+      const hasChangedHands = before !== undefined && before.leaseFrom !== leaseFrom;
+      const waitsUntil = hasChangedHands ? before.at + leaseWaitMs : (before?.waitsUntil ?? 0);
       this.#heard.delete(name);
-      this.#heard.set(name, { at: now, relay });
+      this.#heard.set(name, { at: now, relay, leaseFrom, waitsUntil });
       const isLost = contact === "lost" || this.#losing.has(name);
       if (isLost || contact !== "reachable") this.#returned.add(name);
-      return isLost;
+      return isLost || now < waitsUntil;
     });
     if (this.#returned.size > 0) this.#context.wake();
     return { index: this.#p.store.applied, withheld };
@@ -103,7 +115,7 @@ class Term {
     if (now - (this.#judgedAt ?? now) > confirmMs) this.#grant(now - (this.#judgedAt ?? now));
     this.#track(wakeup, now);
     const suspected = this.#overdue(now);
-    for (const name of this.#losing) if ((this.#contactOf(name) ?? "lost") === "lost") this.#losing.delete(name);
+    for (const name of this.#losing) if ((this.#rowOf(name)?.contact ?? "lost") === "lost") this.#losing.delete(name);
     const returned = [...this.#returned].filter((name) => !this.#losing.has(name));
     for (const name of returned) this.#returned.delete(name);
     for (const [name, { at }] of this.#relays) if (now - at > relaySilentMs) this.#relays.delete(name);
@@ -127,7 +139,9 @@ class Term {
       ? [...this.#context.world.all(agents)].map(({ id }) => id).toSorted()
       : changedIds(wakeup, agents.name);
     for (const name of names) {
-      if (!this.#heard.has(name) && (this.#contactOf(name) ?? "lost") !== "lost") this.#heard.set(name, { at: now, relay: null });
+      const row = this.#heard.has(name) ? undefined : this.#rowOf(name);
+      if (row === undefined || row.contact === "lost") continue;
+      this.#heard.set(name, { at: now, relay: null, leaseFrom: row.leaseFrom, waitsUntil: 0 });
     }
   }
 
@@ -140,15 +154,16 @@ class Term {
       if (silentMs >= lostMs) {
         this.#heard.delete(name);
         this.#losing.add(name);
-      } else if (silentMs >= suspectedMs && ["reachable", "unknown"].includes(this.#contactOf(name) ?? "")) suspected.push(name);
+      } else if (silentMs >= suspectedMs && ["reachable", "unknown"].includes(this.#rowOf(name)?.contact ?? ""))
+        suspected.push(name);
     }
     return suspected;
   }
 
-  /** Null for one that nobody listens for. A revoked agent is judged: `lost` says that its lease is over. */
-  #contactOf(name: string): Contact | null {
+  /** Undefined for one that nobody listens for. A revoked agent is judged: `lost` says that its lease is over. */
+  #rowOf(name: string): AgentRow | undefined {
     const row = this.#context.world.get(agents, name)?.row;
-    return row === undefined || row.key === null || row.left ? null : row.contact;
+    return row === undefined || row.key === null || row.left ? undefined : row;
   }
 
   *#commands(contact: Exclude<Contact, "unknown">, all: readonly string[]): Iterable<Command> {
