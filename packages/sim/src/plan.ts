@@ -1,6 +1,7 @@
 /** What a seed draws once, before its run begins: the ranges of the fault model stand here, and nowhere else. */
 import type { DeviceFaults } from "./disk/device.ts";
 import type { NetworkFaults } from "./net/network.ts";
+import { agentFaultKinds, besideAgents, drawAgents, hasAgents, type AgentsPlan } from "./plan-agents.ts";
 import { drawServices, idleControllers, type ServicesPlan } from "./plan-services.ts";
 import { makeStream, type Stream } from "./world/stream.ts";
 
@@ -33,6 +34,7 @@ export const faultKinds = [
   "backup",
   "cloud",
   "refusal",
+  ...agentFaultKinds,
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
@@ -45,7 +47,7 @@ export type Defect = (typeof defects)[number];
  * faults show only where it meets itself: a half of the voters that elects, a write that ends when its entry is no more.
  */
 export const profiles = ["elections", "slowDisks", "overwrites", "snapshots"] as const;
-export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | "none";
+export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | "agents" | "none";
 
 export interface RunOptions {
   readonly seed: number;
@@ -55,6 +57,8 @@ export interface RunOptions {
   readonly defect?: Defect;
   /** The first release forms the cluster, which is upgraded under the seed's faults. */
   readonly mixed?: boolean;
+  /** Whether the run has the profile `agents`. Default: the seed decides. */
+  readonly agents?: boolean;
   /** Taken as it is in place of what the seed would draw; `forMs` alone stands over it. */
   readonly plan?: PinnedPlan;
 }
@@ -124,6 +128,7 @@ export interface Plan extends ServicesPlan {
   readonly defect: Defect | null;
   /** Only in runs with mixed versions. */
   readonly upgrade?: UpgradePlan;
+  readonly agents?: AgentsPlan;
 }
 
 export interface UpgradePlan {
@@ -140,13 +145,18 @@ export interface UpgradePlan {
 const sizes = [1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 7];
 
 type Off = (kind: FaultKind, value: number) => number;
+const leaveOut =
+  (kinds: readonly FaultKind[]): Off =>
+  (kind, value) =>
+    kinds.includes(kind) ? 0 : value;
 
 /** The plan of a seed's run: what its workload profile asks for stands over what is drawn for all. */
 export function drawPlan(options: RunOptions): Plan {
   if (options.plan !== undefined) return pinned(options.plan, options.forMs);
-  if (options.mixed === true) return withUpgrade(drawPlan({ ...options, mixed: false }), options.forMs);
+  if (options.mixed === true) return withUpgrade(drawPlan({ ...options, mixed: false, agents: false }), options.forMs);
   const { seed, without = [] } = options;
-  const off: Off = (kind, value) => (without.includes(kind) ? 0 : value);
+  const off = leaveOut(without);
+  if (options.agents ?? hasAgents(seed)) return withAgents(options, drawAgents(seed, off));
   const draw = makeStream(seed, "mood");
   const profile: WorkloadProfile = draw.chance(0.5) ? "none" : draw.pick(profiles);
   const rare = { pairs: 0, changesInARow: 0, oldDisksAlone: off("partition", 0.4) };
@@ -163,6 +173,14 @@ export function drawPlan(options: RunOptions): Plan {
   return changes.chance(0.2) ? { ...plan, profile: "changes", ...inChanges(plan, changes, off) } : plan;
 }
 
+function withAgents(options: RunOptions, agents: AgentsPlan): Plan {
+  const never = ["leave", "restore", "recover", "backup", "cloud", "refusal"] as const;
+  const without = agents.calm ? faultKinds : [...never, ...(options.without ?? [])];
+  const plan = drawPlan({ ...options, without, agents: false });
+  const slower = besideAgents(plan, leaveOut(without));
+  return { ...plan, ...slower, forMs: options.forMs ?? slower.forMs, profile: "agents", agents };
+}
+
 function withUpgrade(plan: Plan, forMs: number | undefined): Plan {
   const draw = makeStream(plan.seed, "plan/upgrade");
   const length = draw.between(4_000, 10_000);
@@ -177,7 +195,7 @@ function withUpgrade(plan: Plan, forMs: number | undefined): Plan {
 
 /** Kinds of faults that came to be later do not reach into runs that were pinned earlier. */
 function pinned(plan: PinnedPlan, forMs = plan.forMs): Plan {
-  const quiet = drawPlan({ seed: plan.seed, without: faultKinds });
+  const quiet = drawPlan({ seed: plan.seed, without: faultKinds, agents: false });
   const [network, device] = [
     { ...quiet.network, ...plan.network },
     { ...quiet.device, ...plan.device },

@@ -5,7 +5,7 @@ import { faultKinds, type RunOptions } from "./plan.ts";
 /** A safety phase is not made shorter than this. */
 const shortestMs = 250;
 /** Runs made at most to make one smaller. */
-const runsMax = 40;
+const runsMax = 48;
 
 export interface Shrunk {
   readonly options: RunOptions;
@@ -37,9 +37,10 @@ export async function shrink(
 }
 
 /** The one command that repeats this run. */
-export function commandFor({ seed, forMs, without = [], defect, mixed }: RunOptions): string {
+export function commandFor({ seed, forMs, without = [], defect, mixed, agents }: RunOptions): string {
   const parts = [`npm run sim -- --seed ${seed}`];
   if (mixed === true) parts.push("--mixed");
+  if (agents === true) parts.push("--agents");
   if (forMs !== undefined) parts.push(`--for ${forMs}`);
   if (without.length > 0) parts.push(`--without ${without.join()}`);
   if (defect !== undefined) parts.push(`--defect ${defect}`);

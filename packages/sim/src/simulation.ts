@@ -6,10 +6,10 @@
 import type { NodeRow } from "@aether/core/node/state";
 import type { NodeId } from "@aether/raft/types";
 import { firstEntry } from "@aether/store/log/start";
+import { Agents } from "./agents/agents.ts";
 import { rowsOf } from "./checks/restores.ts";
 import { hold, Violation } from "./checks/violation.ts";
-import { closed, describe, operationsOf } from "./load/judgement.ts";
-import { checkLinearizable } from "./checks/linearizability.ts";
+import { judge } from "./load/judgement.ts";
 import { checkPast } from "./checks/reading-back.ts";
 import { checkStanding } from "./cluster/standing-check.ts";
 import { Watcher } from "./checks/watching.ts";
@@ -31,10 +31,10 @@ import { every } from "./world/every.ts";
 import { drawPlan, type RunOptions, type Plan } from "./plan.ts";
 
 /** Virtual time that the parts of a run may take, in milliseconds. */
-const limits = { form: 60_000, reopen: 30_000, elect: 60_000, converge: 180_000, drain: 30_000, answer: 10_000 };
+const limits = { form: 60_000, reopen: 30_000, elect: 60_000, converge: 180_000, drain: 30_000, answer: 10_000, agents: 300_000 };
 const watchers = 2;
-/** Between two looks at what has to be so at any moment. */
-const lookMs = 25;
+/** Between two looks at what has to be so at any moment. What members owe takes some ticks. */
+const lookMs = ({ tickMs }: Plan): number => Math.max(25, 2.5 * tickMs);
 
 export interface RunReport {
   readonly seed: number;
@@ -75,6 +75,7 @@ class Simulation {
   readonly #restorers: Restorer[] = [];
   readonly #backups: Backups;
   readonly #upgrade: RollingUpgrade | null;
+  readonly #agents: Agents | null;
   readonly #watchers: Watcher[] = [];
   #readmitting = new Set<SimNode>();
 
@@ -83,6 +84,7 @@ class Simulation {
     this.#injector = new FaultInjector(this.cluster);
     this.#backups = new Backups(this.cluster);
     this.#upgrade = plan.upgrade === undefined ? null : new RollingUpgrade(this.cluster, plan.upgrade);
+    this.#agents = plan.agents === undefined ? null : new Agents(this.cluster, plan.agents);
   }
 
   async run(): Promise<void> {
@@ -98,6 +100,7 @@ class Simulation {
     this.cluster.faultsEndAt = until;
     this.#injector.start();
     this.#upgrade?.start();
+    this.#agents?.start();
     await this.#pass(until, () => world.now >= until);
     this.#injector.stop();
     if (this.#upgrade !== null) this.#upgrade.resting = true;
@@ -106,7 +109,7 @@ class Simulation {
     await this.#agree();
     await this.#readBack();
     await this.#readBackups();
-    this.#judge();
+    judge(this.cluster.history, this.#clients, this.#restorers);
     left?.recover();
     if (left !== null) await this.#must("a disk that is left is gone on with", limits.drain, () => left.done);
     const readmitted = every(50, world, () => (this.cluster.nodes.forEach((node) => this.#readmit(node)), true));
@@ -136,6 +139,7 @@ class Simulation {
       ...named("backups", this.#backups.counts),
       ...named("cloud", this.cluster.cloud.counts),
       ...named("watch", watched),
+      ...named("agents", this.#agents?.counts ?? {}),
       ...named("upgrade", this.#upgrade?.counts ?? {}),
     ]);
   }
@@ -195,7 +199,7 @@ class Simulation {
         const moves = !watcher.attached || chance.chance(0.05);
         if (moves && running !== null && process?.paused === false) watcher.attach(running.store, process);
       }
-      cluster.world.after(100, null, "watchers", look);
+      cluster.world.after(4 * lookMs(cluster.plan), null, "watchers", look);
     };
     look();
   }
@@ -204,7 +208,7 @@ class Simulation {
     const { cluster } = this;
     cluster.observe(() => checkStanding(cluster));
     cluster.observe(() => cluster.checkOwed());
-    cluster.world.after(lookMs, null, "looks", () => this.#watch());
+    cluster.world.after(lookMs(cluster.plan), null, "looks", () => this.#watch());
   }
 
   /** A part of the nodes that holds a quorum is healed, all others stop; that part has to commit. */
@@ -278,6 +282,11 @@ class Simulation {
       upgrade.resting = false;
       await this.#must("an upgrade comes to its end", limits.converge, () => met() && upgrade.done);
       upgrade.resting = true;
+    }
+    if (this.#agents !== null) {
+      const unsettled = (): string => this.#agents?.unsettled().join("; ") ?? "";
+      const settled = every(500, cluster.world, () => met() && unsettled() === "");
+      await this.#must("agents settle after the faults", limits.agents, settled, unsettled);
     }
     const loads = [...this.#clients, ...this.#restorers];
     for (const load of loads) load.resting = true;
@@ -380,13 +389,5 @@ class Simulation {
       for (const node of this.cluster.nodes) this.#readmit(node);
       return upgrade.greetings.refused.has(latecomer.name);
     });
-  }
-
-  #judge(): void {
-    const { history } = this.cluster;
-    const asked = this.#clients.flatMap(({ operations }) => operations.map((operation) => closed(history, operation)));
-    const restored = this.#restorers.flatMap(({ calls }) => calls.flatMap((call) => operationsOf(history, call)));
-    const judgement = checkLinearizable([...asked.filter((operation) => operation !== null), ...restored]);
-    if (judgement.v !== "linearizable") throw new Violation("linearizability", describe(judgement));
   }
 }

@@ -9,14 +9,15 @@ import { writeBlock } from "./page.ts";
 import type { RunOptions } from "./plan.ts";
 import { commandFor, shrink } from "./shrink.ts";
 import { commitOf, machineLine, putRecord, readRecords, soakPage, soakRecords } from "./soak/record.ts";
-import { Soak } from "./soak/soak.ts";
+import { runOf, Soak } from "./soak/soak.ts";
 import { runProgram } from "./program.ts";
 
-const usage = `usage: npm run soak -- [--minutes M] [--runs N] [--mixed] [--from SEED] [--cores N] [--keep-going] [--record FILE]
+const usage = `usage: npm run soak -- [--minutes M] [--runs N] [--mixed | --agents] [--from SEED] [--cores N] [--keep-going] [--record FILE]
        npm run soak -- --page
   --minutes M    how long
   --runs N       how many; with --minutes, whichever is reached first
   --mixed        clusters that the first release forms, and that are upgraded under the faults
+  --agents       only runs with agents (default: every tenth seed from 100,000 on)
   --from SEED    the first seed (default: from the time of day, so that every soak tries other seeds)
   --cores N      runs at a time (default: all cores)
   --keep-going   do not end at the first broken run: list the seeds of all
@@ -34,13 +35,14 @@ function parse() {
   const text = { type: "string" } as const;
   const flag = { type: "boolean", default: false } as const;
   const options = { minutes: text, runs: text, from: text, cores: text, record: text, "keep-going": flag, page: flag };
-  const { values } = parseArgs({ options: { ...options, mixed: flag, lives: text } });
+  const { values } = parseArgs({ options: { ...options, mixed: flag, agents: flag, lives: text } });
   if (values.lives !== undefined) values.runs ??= values.lives; // its name up to 0.2.0
   const whole = (name: "runs" | "from" | "cores", least: number, most: number, otherwise: number): number => {
     const value = Number(values[name] ?? otherwise);
     if (value === otherwise || (Number.isSafeInteger(value) && value >= least && value <= most)) return value;
     throw new Error(`--${name} takes a whole number from ${least} to ${most}`);
   };
+  if (values.mixed && values.agents) throw new Error("say --mixed or --agents: the first release has no agents");
   const minutes = Number(values.minutes ?? Infinity);
   if (!(minutes > 0)) throw new Error("--minutes takes a number above 0");
   const runs = whole("runs", 1, 1e12, Infinity);
@@ -48,6 +50,7 @@ function parse() {
   return {
     page: values.page,
     mixed: values.mixed,
+    agents: values.agents,
     minutes,
     runs,
     from: whole("from", 0, 1e15, Date.now()),
@@ -61,7 +64,7 @@ async function simulated(options: Options): Promise<number> {
   const { record, ...rest } = options;
   const say = (text: string): boolean => process.stdout.write(`${text}\n`);
   const onBroken = ({ seed, message }: { readonly seed: number; readonly message: string }): void => {
-    say(`BROKEN seed ${seed}: ${message}\nlive it again: ${commandFor({ seed, mixed: options.mixed })}`);
+    say(`BROKEN seed ${seed}: ${message}\nlive it again: ${commandFor(runOf(seed, options))}`);
   };
   const soak = new Soak({ ...rest, onBroken });
   const facts = { commit: commitOf(import.meta.dirname), machine: machineLine() };
@@ -93,7 +96,7 @@ async function simulated(options: Options): Promise<number> {
     say("every run was sound");
     return 0;
   }
-  if (!options.keepGoing) await tellSmaller({ seed: first.seed, mixed: options.mixed }, say);
+  if (!options.keepGoing) await tellSmaller(runOf(first.seed, options), say);
   return 1;
 }
 

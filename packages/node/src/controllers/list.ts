@@ -15,7 +15,7 @@ export interface ControllerPorts
   readonly cloud: CloudPort;
   readonly backups: BackupPort;
   /** Judges the silence of agents (sessions/liveness.ts). */
-  readonly liveness?: NodeController;
+  readonly liveness: NodeController;
 }
 
 export function startControllers(ports: ControllerPorts): Runner {
@@ -25,7 +25,7 @@ export function startControllers(ports: ControllerPorts): Runner {
     instanceController(p),
     ...backupControllers(p.backups),
     refusalController(p),
-    ...(p.liveness === undefined ? [] : [p.liveness]),
+    p.liveness,
     ...p.registry.nouns.flatMap(({ controller }) => (controller === undefined ? [] : [fromPure(controller)])),
   ];
   return new Runner(controllers, p);

@@ -7,6 +7,7 @@ import { wrongChange } from "./changes.ts";
 import { Restores } from "./restores.ts";
 import { hold } from "./violation.ts";
 import type { DomainEvent, EventContext } from "@aether/core/kernel/event";
+import type { Registry } from "@aether/core/kernel/registry";
 import { decodeEntry } from "@aether/store/events/entry-codec";
 import {
   type AppendBatch,
@@ -43,11 +44,13 @@ export class History {
   top: Index = 0;
   /** Highest index at which any leader was seen to send a membership change; beyond `top` it may still come to be. */
   newestChange: Index = 0;
-  readonly restores = new Restores();
+  readonly restores: Restores;
   /** Entries with events, in order. */
   readonly entries: { readonly events: readonly DomainEvent[]; readonly context: EventContext }[] = [];
   /** Sees every committed event once, before any member applies it. */
   onEvent: (event: DomainEvent) => void = () => undefined;
+  /** The same for an entry, when the rows of `restores.world` have it. */
+  onEntry: (events: readonly DomainEvent[], index: Index) => void = () => undefined;
   readonly counts = {
     elections: 0,
     applied: 0,
@@ -70,6 +73,10 @@ export class History {
   readonly #digests = new Map<Index, { readonly digest: string; readonly by: NodeId }>();
   /** Memberships in the order they took effect, with the index of their entry. */
   readonly #memberships: { readonly index: Index; readonly membership: Membership }[] = [];
+
+  constructor(rules?: Registry) {
+    this.restores = new Restores(rules);
+  }
 
   leads(id: NodeId, { term, state }: Role): boolean {
     if (state !== "leader") return false;
@@ -280,6 +287,7 @@ export class History {
       if (indexes === undefined) this.about.set(thing, [entry.index]);
       else if (indexes.at(-1) !== entry.index) indexes.push(entry.index);
     }
+    this.onEntry(events, entry.index);
     return events.length;
   }
 }

@@ -7,6 +7,7 @@ import type { Chosen } from "@aether/core/backup/plan";
 import { filesOf, observedFolder, parseThing } from "@aether/core/backup/thing-files";
 import type { DomainEvent, EventContext } from "@aether/core/kernel/event";
 import { makePlainWorld, type PlainWorld } from "@aether/core/kernel/plain-world";
+import type { Registry } from "@aether/core/kernel/registry";
 import type { World } from "@aether/core/kernel/world";
 import { registry } from "@aether/core/registry";
 import { partOf, type RestorationRow } from "@aether/core/restoration/state";
@@ -48,11 +49,17 @@ export interface AppliedRestore {
 
 export class Restores {
   /** What the log makes of the rows, up to the newest entry that anybody has applied. */
-  readonly world: PlainWorld = makePlainWorld(registry);
+  readonly world: PlainWorld;
+  readonly #rules: Registry;
   readonly applied = new Map<string, AppliedRestore>();
   readonly counts = { restores: 0, restoredThings: 0, refusedRestores: 0 };
   readonly #started = new Map<string, StartedRestore>();
   readonly #refused = new Map<string, string>();
+
+  constructor(rules = registry) {
+    this.#rules = rules;
+    this.world = makePlainWorld(rules);
+  }
 
   starts(id: string, restore: StartedRestore): void {
     this.#started.set(id, restore);
@@ -75,7 +82,7 @@ export class Restores {
     const applied = events.find(({ type }) => type === "RestoreApplied");
     const ofRestore = events.some(({ type }) => registry.nounOf(type)?.name.startsWith("restoration") === true);
     const expanded = events.flatMap((event) => [...(registry.nounOf(event.type)?.expand?.(event, this.world) ?? [])]);
-    const things = new Set([...events, ...expanded].map(({ type, id }) => `${registry.nounOf(type)?.name}/${id}`));
+    const things = new Set([...events, ...expanded].map(({ type, id }) => `${this.#rules.nounOf(type)?.name}/${id}`));
     const before = ofRestore ? wantedFiles(this.world) : null;
     if (applied !== undefined) this.#checkPlan(applied.id, context.index);
     this.world.apply(events, context);

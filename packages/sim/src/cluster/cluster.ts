@@ -1,6 +1,7 @@
 /** The nodes of one run, the network between them, and what everybody in the simulator needs to know of the whole. */
 import type { Command } from "@aether/core/kernel/command";
 import type { Registry } from "@aether/core/kernel/registry";
+import type { Liveness } from "@aether/node/sessions/liveness";
 import { applyConfigChange, decodeConfigChange } from "@aether/raft/core/config-change";
 import {
   type Entry,
@@ -25,14 +26,15 @@ import { makeStream, type Stream } from "../world/stream.ts";
 import { type Process, World } from "../world/world.ts";
 import { diskEnds } from "../world/names.ts";
 import { SimCloud } from "./cloud.ts";
-import { rulesOf, withIndexedSettings } from "./rules.ts";
+import { rulesOf, rulesWithJobs, withIndexedSettings } from "./rules.ts";
 import { type Image, type Running, SimNode } from "./node.ts";
+import type { StartParts } from "./start.ts";
 
 export class Cluster {
   readonly world = new World();
   readonly plan: Plan;
-  readonly history = new History();
-  readonly cloud: SimCloud = new SimCloud(this);
+  readonly history: History;
+  readonly cloud: SimCloud;
   readonly network: Network;
   readonly nodes: SimNode[] = [];
   readonly rules: Registry;
@@ -59,6 +61,8 @@ export class Cluster {
   newcomersBuild = presentBuild;
   /** From when on the feature level may rise. */
   settlingSince = Infinity;
+  /** Sees every process of the present build that begins to take part. */
+  onRuns: (parts: StartParts, running: Running, liveness: Liveness) => void = () => undefined;
   /** Sees every member that begins to lead. */
   onLeads: (node: SimNode) => void = () => undefined;
   /** Sees every piece of a snapshot that a node has received and written, and when all of it counts. */
@@ -76,6 +80,9 @@ export class Cluster {
 
   constructor(plan: Plan) {
     this.plan = plan;
+    const nouns = plan.agents === undefined ? undefined : rulesWithJobs;
+    this.history = new History(nouns);
+    this.cloud = new SimCloud(this);
     const streams = { messages: this.stream("network"), cutting: this.stream("cut frames"), dialling: this.stream("dials") };
     this.network = new Network(this.world, { ...calm }, streams);
     this.network.onCarry = (envelope) => {
@@ -96,7 +103,7 @@ export class Cluster {
       if (node?.running) this.#liveness.arrives(node, node.running, envelope);
     };
     this.deviceFaults = this.calmDevice;
-    const rules = rulesOf(plan.defect === "diceInRules" ? this.stream("dice") : null);
+    const rules = rulesOf(plan.defect === "diceInRules" ? this.stream("dice") : null, nouns);
     this.rules = plan.seed % 2 === 1 ? withIndexedSettings(rules) : rules;
   }
 

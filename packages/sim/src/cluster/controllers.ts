@@ -2,6 +2,7 @@
 import type { LeaderDutiesOptions } from "@aether/node/controllers/leader-duties";
 import { makeRefusalLedger, type RefusalLedger } from "@aether/node/gateway/refusals";
 import { makeLog } from "@aether/node/process/log";
+import { Liveness } from "@aether/node/sessions/liveness";
 import { clusterId, clusterName } from "../world/names.ts";
 import { backupPort } from "./backup-port.ts";
 import type { Running } from "./node.ts";
@@ -35,8 +36,11 @@ export function startControllers(parts: StartParts, running: Running): void {
     clock: { now: () => clock.wall(), offMs: null, sound: new Set() },
   };
   if ("makeLeaderDuties" in node.build) return pollDuties(parts, node.build as PollingBuild, options);
+  const liveness = new Liveness({ store, gateway: running.gateway, timers: clock });
+  cluster.onRuns(parts, running, liveness);
   node.build.startControllers({
     ...options,
+    liveness,
     registry: node.build.registry,
     timers: clock,
     gateway: running.gateway,

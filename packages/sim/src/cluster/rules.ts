@@ -1,13 +1,16 @@
+import { agents } from "@aether/core/agent/state";
+import { reject } from "@aether/core/kernel/command";
 import type { Noun } from "@aether/core/kernel/noun";
 import { makeRegistry, type Registry } from "@aether/core/kernel/registry";
 import { registry } from "@aether/core/registry";
 import type { SettingRow } from "@aether/core/setting/state";
+import { job, jobs, PlaceJob } from "@aether/node/sessions/testing/job-noun";
 import type { Stream } from "../world/stream.ts";
 
 /** The rules that ship; or, to see that the digests notice, rules that throw dice while they evolve. */
-export function rulesOf(dice: Stream | null): Registry {
-  if (dice === null) return registry;
-  const nouns = registry.nouns.map((noun) => (noun.name === "setting" ? withDice(noun as Noun<SettingRow>, dice) : noun));
+export function rulesOf(dice: Stream | null, rules = registry): Registry {
+  if (dice === null) return rules;
+  const nouns = rules.nouns.map((noun) => (noun.name === "setting" ? withDice(noun as Noun<SettingRow>, dice) : noun));
   return makeRegistry(nouns as Noun[]);
 }
 
@@ -31,3 +34,19 @@ export function withIndexedSettings(rules: Registry): Registry {
   const due = (row: unknown): number | null => (textOf(row).includes("7") ? null : farFutureMs + textOf(row).length);
   return makeRegistry(rules.nouns.map((noun) => (noun.name === "setting" ? { ...noun, indexes, due } : noun)));
 }
+
+export const isSingleton = (name: string): boolean => name.includes("singleton");
+
+/** A singleton leaves only an agent that is lost. The entry decides that: what the operator read before may be outdated. */
+const jobCommands = job.commands.map((rule) =>
+  rule.type === PlaceJob.type
+    ? PlaceJob.decidedBy((world, command, context) => {
+        const holder = world.get(agents, world.get(jobs, command.id)?.row.node ?? "");
+        const isHeld = isSingleton(command.id) && holder !== undefined && holder.row.contact !== "lost";
+        return isHeld ? reject("conflict", `${holder.id} may still run it`) : rule.decide(world, command, context);
+      })
+    : rule,
+);
+
+/** For runs with agents. */
+export const rulesWithJobs = makeRegistry([...registry.nouns, { ...job, commands: jobCommands }]);

@@ -1,8 +1,9 @@
 /** What is judged when a run is over: operations as clients and restores have them, closed by what the log knows. */
-import type { RequestedOperation } from "./client.ts";
-import type { RestoreCall } from "./restorer.ts";
+import type { Client, RequestedOperation } from "./client.ts";
+import type { RestoreCall, Restorer } from "./restorer.ts";
 import type { History } from "../checks/history.ts";
-import type { Judgement, Operation } from "../checks/linearizability.ts";
+import { checkLinearizable, type Judgement, type Operation } from "../checks/linearizability.ts";
+import { Violation } from "../checks/violation.ts";
 
 /**
  * The log knows what became of an operation whose client never heard: it never was (null), or it took effect before the first
@@ -35,4 +36,12 @@ export function describe(judgement: Exclude<Judgement, { v: "linearizable" }>): 
   if (judgement.v === "unknown") return `${judgement.key}: given up after ${judgement.tried} configurations`;
   const stuck = judgement.stuck.map(({ call, result }) => `${JSON.stringify(call)} → ${JSON.stringify(result)}`);
   return `${judgement.key}: after ${judgement.placed} operations none of these can follow: ${stuck.join(" | ")}`;
+}
+
+/** Throws unless the clients' and restorers' histories are linearizable. */
+export function judge(history: History, clients: readonly Client[], restorers: readonly Restorer[]): void {
+  const asked = clients.flatMap(({ operations }) => operations.map((operation) => closed(history, operation)));
+  const restored = restorers.flatMap(({ calls }) => calls.flatMap((call) => operationsOf(history, call)));
+  const judgement = checkLinearizable([...asked.filter((operation) => operation !== null), ...restored]);
+  if (judgement.v !== "linearizable") throw new Violation("linearizability", describe(judgement));
 }

@@ -116,24 +116,24 @@ function buildOfSources(): string {
 async function tryOne(copy: Copy, mutant: Mutant, seeds: readonly number[], isSound: SoundWithoutFault): Promise<Trial> {
   for (let at = 0; at < seeds.length;) {
     copy.put(mutant);
-    const outcome = await runSeeds(copy.program, seeds.slice(at), mutant.mixed);
+    const outcome = await runSeeds(copy.program, seeds.slice(at), mutant.mixed, mutant.agents);
     copy.takeOut();
     if (outcome.how === "sound") break;
     if (outcome.how === "broken") return { outcome, runs: at };
     at = seeds.indexOf(outcome.seed) + 1;
-    if (outcome.how === "hung" || (await isSound(copy, outcome.seed, mutant.mixed))) return { outcome, runs: at };
+    if (outcome.how === "hung" || (await isSound(copy, outcome.seed, mutant))) return { outcome, runs: at };
   }
   return { outcome: { how: "sound", seeds: seeds.length }, runs: seeds.length };
 }
 
-type SoundWithoutFault = (copy: Copy, seed: number, mixed: boolean) => Promise<boolean>;
+type SoundWithoutFault = (copy: Copy, seed: number, mutant: Mutant) => Promise<boolean>;
 
 /** Runs a seed on a copy without a fault, once for all mutants that it may have noticed. */
 function soundWithoutFault(): SoundWithoutFault {
   const known = new Map<string, Promise<Outcome>>();
-  return async (copy, seed, mixed) => {
-    const key = `${seed} ${mixed}`;
-    const outcome = known.get(key) ?? runSeeds(copy.program, [seed], mixed);
+  return async (copy, seed, { mixed, agents }) => {
+    const key = `${seed} ${mixed} ${agents}`;
+    const outcome = known.get(key) ?? runSeeds(copy.program, [seed], mixed, agents);
     known.set(key, outcome);
     const { how } = await outcome;
     if (how !== "sound") say(`seed ${seed} is broken without a fault as well: it counts for no mutant`);

@@ -2,7 +2,7 @@
 import { simulate } from "../simulation.ts";
 import type { FromRuns } from "./trial.ts";
 
-const { seeds, mixed } = JSON.parse(process.argv[2] ?? "") as { seeds: number[]; mixed: boolean };
+const { seeds, ...options } = JSON.parse(process.argv[2] ?? "") as { seeds: number[]; mixed: boolean; agents: boolean };
 const tell = (told: FromRuns): Promise<void> =>
   new Promise((resolve, reject) => {
     process.send?.(told, (error: Error | null) => (error === null ? resolve() : reject(error)));
@@ -10,7 +10,7 @@ const tell = (told: FromRuns): Promise<void> =>
 
 await tell({ told: "loaded" });
 for (const seed of seeds) {
-  const { violation } = await simulate({ seed, mixed });
+  const { violation } = await simulate({ seed, ...options });
   await tell({ told: "simulated", seed, violation });
   if (violation !== null) break;
 }

@@ -33,10 +33,10 @@ const noProgram = /\b(SyntaxError|ReferenceError|TypeError|ERR_[A-Z_]+)\b/;
 export const upTo = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1);
 
 /** Runs the seeds in their order, up to the first that is not sound, with the program given. Never rejects. */
-export function runSeeds(program: string, seeds: readonly number[], mixed = false): Promise<Outcome> {
+export function runSeeds(program: string, seeds: readonly number[], mixed = false, agents = false): Promise<Outcome> {
   return new Promise((resolve) => {
     const env = { ...process.env, NODE_COMPILE_CACHE: join(dirname(program), "compiled") };
-    const child = fork(program, [JSON.stringify({ seeds, mixed })], {
+    const child = fork(program, [JSON.stringify({ seeds, mixed, agents })], {
       stdio: ["ignore", "ignore", "pipe", "ipc"],
       execArgv: [],
       env,

@@ -22,6 +22,8 @@ export interface SoakRecord {
   readonly machine: string;
   /** The seeds were run with mixed versions. */
   readonly mixed?: boolean;
+  /** All seeds were run with agents. */
+  readonly agents?: boolean;
   /** The first seed, and the last that was begun. */
   readonly from: number;
   readonly to: number;

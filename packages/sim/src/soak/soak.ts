@@ -16,6 +16,8 @@ export interface SoakOptions {
   readonly keepGoing: boolean;
   /** Runs with mixed versions. */
   readonly mixed?: boolean;
+  /** Only runs with agents. */
+  readonly agents?: boolean;
   readonly onBroken?: (simulation: BrokenRun) => void;
 }
 
@@ -28,6 +30,9 @@ const runSeconds = 300;
 const brokenMax = 100;
 /** A run's garbage dies young: with more room for it less is copied. */
 const resourceLimits = { maxYoungGenerationSizeMb: 64 };
+
+export const runOf = (seed: number, { mixed = false, agents = false }: Pick<SoakOptions, "mixed" | "agents">): RunOptions =>
+  agents ? { seed, agents } : { seed, mixed };
 
 export class Soak {
   readonly #options: SoakOptions;
@@ -70,6 +75,7 @@ export class Soak {
       run: this.#run,
       ...facts,
       ...(this.#options.mixed === true ? { mixed: true } : {}),
+      ...(this.#options.agents === true ? { agents: true } : {}),
       from: this.#options.from,
       to: this.#next - 1,
       runs: this.#runs,
@@ -90,7 +96,7 @@ export class Soak {
         while (this.#goesOn()) {
           const seed = this.#next;
           this.#next += 1;
-          const simulated = await ask(worker, { seed, mixed: this.#options.mixed === true });
+          const simulated = await ask(worker, runOf(seed, this.#options));
           this.#take(seed, simulated);
           if (simulated instanceof Error) break;
         }

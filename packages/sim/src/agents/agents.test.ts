@@ -1,0 +1,41 @@
+import { describe, expect, it } from "vitest";
+import { sumOf } from "../counts.ts";
+import { drawPlan } from "../plan.ts";
+import { commandFor } from "../shrink.ts";
+import { simulate } from "../simulation.ts";
+
+/** More are run by `npm run soak -- --agents`. */
+const seeds = Array.from({ length: 20 }, (_, i) => i + 1);
+
+const situations = [
+  ["kills", "reboots", "deaths", "suspends", "cuts", "cutsIn", "cutsOut", "slowWrites", "fullWrites", "copies", "timeSteps"],
+  ["lost.joined", "usedTokens", "lost.receipts", "lost.recorded", "oldEpochs", "snapshotsInSession", "spared"],
+  ["AgentLost", "AgentReturned", "withheldLeases", "movedSingletons", "AgentDrained", "AgentLeft", "JobReported"],
+  ["refused.revoked", "refused.renewed"],
+].flat();
+
+describe("runs with agents", { timeout: 600_000 }, () => {
+  it("break no rule, and meet every situation that the rules are about", async () => {
+    const all: Readonly<Record<string, number>>[] = [];
+    for (const seed of seeds) {
+      const { violation, counts } = await simulate({ seed, agents: true });
+      expect({ again: commandFor({ seed, agents: true }), violation }).toEqual({ again: expect.any(String), violation: null });
+      all.push(counts);
+    }
+    const total = sumOf(all);
+    const wanted = [...situations.map((name) => `agents.${name}`), "faults.crashes", "faults.pauses", "faults.partitions"];
+    expect(wanted.filter((name) => (total[name] ?? 0) === 0)).toEqual([]);
+    expect(total["history.elections"]).toBeGreaterThan(2 * seeds.length);
+  });
+
+  it("repeat bit for bit", async () => {
+    const options = { seed: 5, agents: true, forMs: 30_000 };
+    expect(await simulate(options)).toEqual(await simulate(options));
+  });
+
+  it("have a share of the high seeds, but no pinned plan and no run with mixed versions", () => {
+    const seed = 100_010;
+    const runs = [{ seed }, { seed: seed + 1 }, { seed: 20_010 }, { seed, mixed: true }, { seed, plan: { seed } }];
+    expect(runs.filter((options) => drawPlan(options).agents !== undefined)).toEqual([{ seed }]);
+  });
+});

@@ -1,0 +1,105 @@
+/** What happens to boxes. Every fault ends with the others at the latest, but a destroyed box stays so. */
+import { lostMs } from "@aether/core/agent-protocol/times";
+import type { Stream } from "../world/stream.ts";
+import type { Box } from "./box.ts";
+import type { Scene } from "./scene.ts";
+
+type Fault = (scene: Scene, box: Box, draw: Stream) => void;
+
+export function injectFaults(scene: Scene, boxes: readonly Box[], addBox: (name: string) => Box): void {
+  const { plan } = scene;
+  const inject = (name: string, perS: number, fault: Fault): void => {
+    const draw = scene.cluster.stream(`agents/${name}`);
+    scene.repeat(name, perS * plan.boxes, () => {
+      const exposed = boxes.filter(({ spared, process }) => !spared && process?.paused === false);
+      if (exposed.length === 0) return;
+      scene.count(name);
+      fault(scene, draw.pick(exposed), draw);
+    });
+  };
+  inject("kills", 0.6 * plan.crashesPerS, kill);
+  inject("reboots", 0.35 * plan.crashesPerS, reboot);
+  inject("deaths", 0.05 * plan.crashesPerS, (_, box) => destroy(box));
+  inject("suspends", plan.suspendsPerS, suspend);
+  inject("cuts", plan.cutsPerS / 2, cut("in", "out"));
+  inject("cutsIn", plan.cutsPerS / 4, cut("in"));
+  inject("cutsOut", plan.cutsPerS / 4, cut("out"));
+  if (scene.cluster.plan.device.stallChance > 0) scene.repeat("stalls", 0.01, () => stallCommits(scene));
+  scene.repeat("time steps", plan.timeStepsPerS, () => stepTime(scene));
+  inject("badDisks", plan.badDisksPerS, spoilDisk);
+  inject("copies", plan.copiesPerS, (_, box, draw) => {
+    if (box.agent !== null && !boxes.some((other) => other !== box && other.key === box.key))
+      copy(scene, box, addBox(box.name), draw);
+  });
+}
+
+/** A third end at about the time at which the leader decides on `lost`. */
+const lengthMs = (draw: Stream): number =>
+  draw.pick([draw.between(50, 3_000), draw.between(22_000, 32_000), draw.between(3_000, 60_000)]);
+
+const kill: Fault = (scene, box, draw) => {
+  box.tell("is killed");
+  box.kill();
+  scene.beforeEnd(draw.chance(0.7) ? draw.between(50, 2_000) : lengthMs(draw), () => box.start());
+};
+
+const reboot: Fault = (scene, box, draw) => {
+  box.tell("loses power");
+  box.powerOff();
+  scene.beforeEnd(lengthMs(draw), () => box.start());
+};
+
+function destroy(box: Box): void {
+  box.powerOff();
+  box.retire("is destroyed");
+}
+
+const suspend: Fault = (scene, box, draw) => {
+  const [{ process }, ms] = [box, lengthMs(draw)];
+  if (process === null) return;
+  box.tell(`is suspended for ${ms.toFixed(0)} ms`);
+  process.paused = true;
+  scene.beforeEnd(ms, () => scene.cluster.world.resume(process));
+};
+
+const cut =
+  (...ways: readonly ("in" | "out")[]): Fault =>
+  ({ cluster }, box, draw) => {
+    const ms = lengthMs(draw);
+    box.tell(`is cut off (${ways.join()}) for ${ms.toFixed(0)} ms`);
+    for (const way of ways) box.cutUntil[way] = Math.min(cluster.world.now + ms, cluster.faultsEndAt);
+  };
+
+const spoilDisk: Fault = (scene, box, draw) => {
+  const ms = lengthMs(draw);
+  box.diskFault = draw.pick(["slow", "full"] as const);
+  box.tell(`has a ${box.diskFault} disk for ${ms.toFixed(0)} ms`);
+  scene.beforeEnd(ms, () => (box.diskFault = null));
+};
+
+/** A second machine starts from an image of the disk, and is destroyed later. */
+function copy(scene: Scene, original: Box, second: Box, draw: Stream): void {
+  second.tell(`is a copy of ${original.label}`);
+  [second.key, second.disk] = [original.key, original.disk];
+  second.start();
+  if (scene.plan.timeStepsPerS > 0 && draw.chance(0.5)) scene.beforeEnd(draw.between(0, 5_000), () => stepTime(scene));
+  scene.beforeEnd(draw.between(10_000, 90_000), () => destroy(second));
+}
+
+/** The next writes of all members hang, so what is decided now commits much later. */
+function stallCommits(scene: Scene): void {
+  const { cluster } = scene;
+  const stalling = { ...cluster.plan.device, stallChance: 1, stallMs: 10_000 };
+  scene.count("stalledCommits");
+  cluster.world.tell("world", "the members' disks hang");
+  cluster.deviceFaults = stalling;
+  scene.beforeEnd(500, () => cluster.deviceFaults === stalling && (cluster.deviceFaults = cluster.plan.device));
+}
+
+/** Not shortly before the faults end: an election follows then, and a new leader has only cluster time to go by. */
+function stepTime(scene: Scene): void {
+  if (scene.cluster.world.now + lostMs > scene.cluster.faultsEndAt) return;
+  scene.count("timeSteps");
+  scene.cluster.world.tell("world", "all members' clocks are set a minute ahead");
+  for (const node of scene.cluster.nodes) node.stepClock(60_000);
+}

@@ -1,0 +1,46 @@
+/** What each agent should see at each index: a scan of the committed rows, without the product's indexes and renderers. */
+import { agentLevel } from "@aether/core/agent-protocol/endpoint";
+import { agents } from "@aether/core/agent/state";
+import { generations } from "@aether/core/generation/state";
+import { canonicalJson } from "@aether/core/kernel/canonical-json";
+import type { World } from "@aether/core/kernel/world";
+import { members } from "@aether/core/node/state";
+import type { View } from "@aether/node/agent/ports";
+import { jobs } from "@aether/node/sessions/testing/job-noun";
+
+const refusal = "needs a newer agent";
+const lineOf = (things: object): string => canonicalJson(things).replaceAll(/\n */g, "");
+
+export const textOf = ({ things, refused }: View): string =>
+  lineOf({ ...things, ...Object.fromEntries(refused.map((thing) => [thing, refusal])) });
+
+export class ExpectedViews {
+  readonly #changes = new Map<string, { readonly index: number; readonly text: string }[]>();
+
+  /** `world` has just applied the entry `index`. */
+  scan(world: World, index: number): void {
+    const common: Record<string, unknown> = {};
+    for (const { id, row } of world.all(generations)) common[`generation/${id}`] = { settled: row.settled };
+    for (const { id, row } of world.all(members))
+      if (row.address !== null && !row.left) common[`node/${id}`] = { address: row.address };
+    const allJobs = [...world.all(jobs)];
+    for (const { id: name, row: own } of world.all(agents)) {
+      const things = { ...common };
+      things[`agent/${name}`] = { ...own.profile, duty: own.duty, since: own.since.index, boot: own.report?.stamp.boot ?? null };
+      for (const { id, row } of allJobs) if (row.node === name) things[`job/${id}`] = row.needs > agentLevel ? refusal : row.text;
+      const [changes, text] = [this.#changes.get(name) ?? [], lineOf(things)];
+      if (changes.at(-1)?.text !== text) this.#changes.set(name, [...changes, { index, text }]);
+    }
+  }
+
+  at(name: string, index: number): string {
+    return this.#changes.get(name)?.findLast((change) => change.index <= index)?.text ?? "{}";
+  }
+
+  /** Whether the view of `index` is also the right one at `since` or later. */
+  isCurrent(name: string, index: number, since: number): boolean {
+    const text = this.at(name, index);
+    const later = this.#changes.get(name)?.filter((change) => change.index > since) ?? [];
+    return this.at(name, since) === text || later.some((change) => change.text === text);
+  }
+}
