@@ -24,7 +24,7 @@ import type { StreamDeps } from "../gateway/stream-session.ts";
 import { AgentService } from "../sessions/service.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import { exitCodes } from "../process/exit-codes.ts";
-import { nodeRows } from "../member/rows.ts";
+import { nodeRow } from "../member/rows.ts";
 import { leaderOf } from "./own-status.ts";
 import { version } from "../process/version.ts";
 
@@ -120,7 +120,7 @@ function roundsOf(
       d.releases.heard(statuses);
       d.heard(store, member.member, statuses);
     },
-    ownRow: () => nodeRows(store.world).find((row) => row.name === node.name),
+    ownRow: () => nodeRow(store.world, node.name),
     onAlone: ({ index, own, theirs, members }) => {
       d.log.error("digest-differs", { index, own, theirs, members: members.join(" ") });
       void d.end(exitCodes.differs, `this member's world differs from members ${members.join(", ")} at index ${index}`);
@@ -158,7 +158,7 @@ function backupsOf(d: Aetherd, store: EventStore, gateway: Gateway): ChangingBac
 /** Tells where this member is, and believes the others: an entry may be older than what a member that is connected says of itself. */
 function followAddresses(d: Aetherd, { member, store, transport }: RunningMember<PeerTransport>, gateway: Gateway): () => void {
   const { node, advertise } = d.configuration;
-  const ownRow = () => nodeRows(store.world).find((row) => row.name === node.name);
+  const ownRow = () => nodeRow(store.world, node.name);
   const stopTelling = startOwnAddress({ node: node.name, member, advertise, ownRow, gateway, log: d.log });
   const unsubscribe = store.onApplied((changed) => {
     if (changed !== null && ![...changed].some((thing) => thing.startsWith("node/"))) return;

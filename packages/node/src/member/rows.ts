@@ -1,18 +1,23 @@
 /** The rows of the world that a daemon itself looks at. */
 import { theCluster, type ClusterRow } from "@aether/core/cluster/state";
 import type { World } from "@aether/core/kernel/world";
-import { allMembers, hasJoined, holderOfNumber } from "@aether/core/node/state";
+import { allMembers, hasJoined, holderOfNumber, members, type NodeRow } from "@aether/core/node/state";
 import type { PeerStatus } from "./peer-status.ts";
 
 /** Undefined until the cluster has been initialised. */
 export const clusterRow = (world: World): ClusterRow | undefined => theCluster(world)?.row;
 
 /** Every node of the cluster as peer statuses show it, by member number. */
-export function nodeRows(world: World): PeerStatus["nodes"] {
-  return allMembers(world).map((row) => {
-    const { name, member, address, duty, left } = row;
-    return { name, member, address, duty, left, joined: hasJoined(row) };
-  });
+export const nodeRows = (world: World): PeerStatus["nodes"] => allMembers(world).map(shown);
+
+export function nodeRow(world: World, name: string): PeerStatus["nodes"][number] | undefined {
+  const row = world.get(members, name)?.row;
+  return row === undefined ? undefined : shown(row);
+}
+
+function shown(row: NodeRow): PeerStatus["nodes"][number] {
+  const { name, member, address, duty, left } = row;
+  return { name, member, address, duty, left, joined: hasJoined(row) };
 }
 
 /** What the rows say of a member number that somebody claims under a node's name. */

@@ -5,6 +5,7 @@ import { quorumWithout } from "@aether/core/node/quorum";
 import { allMembers, members } from "@aether/core/node/state";
 import { SetSetting } from "@aether/core/setting/commands";
 import { settings } from "@aether/core/setting/state";
+import { hold } from "../checks/violation.ts";
 import type { Cluster } from "./cluster.ts";
 import { insist } from "./newcomers.ts";
 
@@ -13,6 +14,9 @@ type Must = (rule: string, met: () => boolean) => Promise<void>;
 
 /** Of the runs in a cloud. A replacement takes half a minute, more than most runs. */
 const replacementShare = 0.2;
+const idleMs = 500;
+/** Less than lies between two checkpoints, which wake the controller of backups too. */
+const requestMs = 2_000;
 
 export async function checkControllers(cluster: Cluster, must: Must): Promise<void> {
   if (cluster.plan.inCloud) await checkInstances(cluster, must);
@@ -46,11 +50,20 @@ async function checkBackups(cluster: Cluster, must: Must): Promise<void> {
     if (last === null || last.upTo < (world.get(settings, id)?.index ?? Infinity)) return false;
     return pushed?.commit === last.commit;
   };
+  insist(cluster, SetSetting.of("first", { value: 1 }));
+  await must("a change is backed up and pushed", () => isBackedUp("first"));
   // The second change meets controllers that are idle.
-  for (const id of ["first-backed-up", "second-backed-up"]) {
-    insist(cluster, SetSetting.of(id, { value: 1 }));
-    await must("a change is backed up and pushed", () => isBackedUp(id));
-  }
+  cluster.world.after(idleMs, null, "second change", () => insist(cluster, SetSetting.of("second", { value: 1 })));
+  await must("a healed quorum works again", () => world.get(settings, "second") !== undefined);
+  const [since, term] = [cluster.world.now, cluster.leader()?.store.role.term];
+  await must("a change is backed up and pushed", () => backupsOf(world).open !== null || isBackedUp("second"));
+  const tookMs = cluster.world.now - since;
+  hold(
+    tookMs < requestMs || cluster.leader()?.store.role.term !== term,
+    "a backup follows its debounce",
+    () => `after ${tookMs} ms`,
+  );
+  await must("a change is backed up and pushed", () => isBackedUp("second"));
   const heads = new Map<string, string | null>();
   await must("every member mirrors the newest backup", () => {
     const staying = cluster.nodes.filter(({ gone }) => !gone);
