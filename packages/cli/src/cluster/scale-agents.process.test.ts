@@ -1,5 +1,5 @@
 /** The agents of a local cluster through its whole life. The tests build on each other. */
-import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { awaitEnd, isAlive, signalProcess, type ProcessId } from "@aether/cloud/local/process-table";
@@ -49,9 +49,10 @@ describe("the agents of a local cluster", { timeout: 200_000 }, () => {
     expect(await nodes()).toEqual(["a1 agent", "a2 agent", "n1 member+agent", "n2 member+agent"]);
   });
 
-  it("stop and start with the cluster", async () => {
+  it("stop and start with the cluster; a member's that has lost its folder joins anew", async () => {
     await aether("cluster stop");
     expect(running()).toEqual([]);
+    rmSync(join(operator.clusterFolder, "agents/n2"), { recursive: true });
     expect(await aether("cluster start")).toContain("started agents: a1, a2, n1, n2");
   });
 

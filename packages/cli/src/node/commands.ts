@@ -94,7 +94,9 @@ export const nodeCommands: readonly CommandSpec[] = [
   {
     path: ["node", "revoke"],
     summary: "Refuse an agent's key from now on",
-    about: "It cannot be undone: the box has to join again with a new token. A member of\nthe same name is not affected.",
+    about:
+      "It cannot be undone: the box has to join again with a new token. A member of\nthe same name is not affected. " +
+      "A cloud machine that the leader made for the\nagent is deleted, with its disk.",
     examples: [{ line: "aether node revoke box1 --reason stolen", about: "" }],
     args: [nodeArgument],
     flags: [reason],

@@ -1,4 +1,5 @@
 /** The agents of a local cluster: a process for each one that `cluster scale` asked for, and with `[local] member_agents` for each member. */
+import { existsSync } from "node:fs";
 import { make as redact } from "effect/Redacted";
 import { clusterLabels, labelKeys } from "@aether/cloud/labels";
 import type { CloudProvider, Instance } from "@aether/cloud/provider";
@@ -67,22 +68,23 @@ export class LocalAgents implements AgentProvisioner {
     await this.removeLeft();
     const [kept, rows] = [(await this.#list()).map(({ name }) => name), await readAgents(this.#w)];
     const missing = this.#members.filter((name) => !kept.includes(name));
-    for (const name of missing.filter((one) => rows.has(one)))
-      await submitCommand(this.#w, RevokeAgent.of(name, { reason: "its key is no longer on this computer" }));
+    for (const name of missing.filter((one) => rows.has(one))) await this.#revoke(name);
     await this.add(missing);
     const started = restarted.filter((name) => kept.includes(name));
     await this.#awaitContact(started);
     return [...started, ...missing];
   }
 
-  /** Starts those that have joined and do not run. Does not wait for them. */
+  /** Starts those that have joined and do not run. Does not wait for them. One whose folder is gone is revoked instead. */
   async startStopped(): Promise<readonly string[]> {
     const rows = await readAgents(this.#w);
     const stopped = (await this.#list()).filter(
       ({ name, state }) => state !== "running" && state !== "deleting" && rows.get(name)?.standing === "active",
     );
-    await sideBySide(stopped, ({ id }) => provider(this.#local.compute.power(id, "start")));
-    return stopped.map(({ name }) => name);
+    const whole = stopped.filter(({ facts }) => existsSync(String(facts["dataDir"])));
+    for (const one of stopped) if (!whole.includes(one)) await this.#revoke(one.name);
+    await sideBySide(whole, ({ id }) => provider(this.#local.compute.power(id, "start")));
+    return whole.map(({ name }) => name);
   }
 
   /** Also those whose join has come to nothing. A process that runs may be joining at this moment, so it is listed before its row is read. */
@@ -119,6 +121,10 @@ export class LocalAgents implements AgentProvisioner {
       });
       return absent.map((name) => `agent ${name}`);
     });
+  }
+
+  async #revoke(name: string): Promise<void> {
+    await submitCommand(this.#w, RevokeAgent.of(name, { reason: "its key is no longer on this computer" }));
   }
 
   #list(): Promise<readonly Instance[]> {
