@@ -1,5 +1,6 @@
 /** The commands of a box, with real daemons and one real member. The tests build on each other. */
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
@@ -7,6 +8,7 @@ import { tokenIdOf } from "@aether/core/agent-protocol/token";
 import { askAgent, type AgentStatus } from "@aether/node/agent/control";
 import { nameOfHost } from "@aether/node/agent/join-settings";
 import { makeToken } from "@aether/node/agent/keys";
+import { version } from "@aether/node/process/version";
 import { builtDaemon, eventually, makeClusterHarness, type ClusterHarness } from "@aether/node/testing/cluster-harness";
 import { canShift, fakeTime } from "@aether/node/testing/fake-time";
 import type { TestClient } from "@aether/node/testing/test-client";
@@ -96,6 +98,16 @@ it("changes nothing when it is run again, and refuses a second daemon and anothe
   expect(daemon(first)).toMatchObject({ status: 73, stderr: expect.stringContaining(`process ${pid} uses`) });
   const foreign = makeToken("0".repeat(32), h.ca.certificate).text;
   expect(await agent(`join ${address()} --token ${foreign}`, exit.rejected)).toContain("aether agent leave");
+});
+
+it("replaces an agent of another version", async () => {
+  await kill(first);
+  const older = join(box.folder, "older.mjs");
+  writeFileSync(older, read(builtDaemon).replaceAll(`"${version}"`, '"0.0.1"'));
+  const ended = once(spawn(process.execPath, [older, "agent", "--data-dir", first], { stdio: "ignore" }), "exit");
+  await until(first, { version: "0.0.1" });
+  expect(await box.json("agent", "join")).toMatchObject({ version, state: "connected" });
+  expect(await ended).toEqual([0, null]);
 });
 
 it("says what is wrong with a token or a name, and starts nothing", async () => {

@@ -67,6 +67,7 @@ interface Found {
   readonly path: string;
   /** Null when the identity cannot be read. */
   readonly name: string | null;
+  readonly isActive: boolean;
 }
 
 /** The first agent has the default folder. Each further one has a folder beside it that ends with its name. */
@@ -74,7 +75,7 @@ function choose(first: string, found: readonly Found[], name: string | undefined
   if (name === undefined) return (found.length === 1 ? found[0]?.path : undefined) ?? first;
   const own = `${first}-${name}`;
   const known = found.find((agent) => agent.name === name || agent.path === own);
-  return known?.path ?? (found.some((agent) => agent.path === first && agent.name !== null) ? own : first);
+  return known?.path ?? (found.some((agent) => agent.path === first && agent.isActive) ? own : first);
 }
 
 async function agentsAt(first: string): Promise<readonly Found[]> {
@@ -84,7 +85,8 @@ async function agentsAt(first: string): Promise<readonly Found[]> {
     if (entry.isFile() || !`${entry.name}-`.startsWith(`${basename(first)}-`)) continue;
     const { path, readIdentity } = agentFolder(join(parent, entry.name));
     const identity = await readIdentity().catch(() => ({ name: null }));
-    if (identity !== null) found.push({ path, name: identity.name });
+    if (identity !== null)
+      found.push({ path, name: identity.name, isActive: identity.name !== null && identity.ended === undefined });
   }
   return found;
 }

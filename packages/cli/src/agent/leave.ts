@@ -30,7 +30,9 @@ export const run = boxCommand(async (box, call, shell) => {
     const withinMs = call.duration("timeout") ?? (force ? 5_000 : 30_000);
     await untilInterrupted(shell, () => tellCluster(box, identity, withinMs, shell)).catch(tolerate);
   }
-  await removeAgent(box);
+  box.supervisor.remove();
+  await stopAgent(box);
+  if (changed || force) await removeFiles(box);
   const words = told
     ? `node ${name} has left the cluster`
     : "the agent is removed from this box; the cluster has not confirmed it";
@@ -56,11 +58,8 @@ async function tellCluster(box: Box, identity: AgentIdentity, withinMs: number, 
   }
 }
 
-async function removeAgent(box: Box): Promise<void> {
-  const { folder, supervisor } = box;
-  supervisor.remove();
+async function removeFiles({ folder }: Box): Promise<void> {
   if (!existsSync(folder.path)) return;
-  await stopAgent(box);
   await folder.locked(() => folder.clear());
   // It stays if it holds a log, or files of somebody else.
   await rmdir(folder.path).catch(() => undefined);

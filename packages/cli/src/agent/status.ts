@@ -11,7 +11,7 @@ export const endingText = { left: "has left the cluster", revoked: "was revoked"
 export const run = boxCommand(async (box, call, shell) => {
   const status = await askAgent(box.folder.path, { t: "status" });
   const identity = await box.folder.readIdentity();
-  if (identity === null && status === null) throw notJoined(box);
+  if (identity === null ? status === null : (box.name ?? identity.name) !== identity.name) throw notJoined(box);
   const shown = describeAgent(box, identity, status);
   const rows = {
     node: shown.name,

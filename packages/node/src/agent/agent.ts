@@ -6,7 +6,7 @@ import { addedAddresses } from "./join-settings.ts";
 import type { AgentIdentity, AgentPorts, Ending, Orders, View } from "./ports.ts";
 import { Receipts } from "./receipts.ts";
 import { Uplink } from "./uplink.ts";
-import { emptyView, memberAddresses, nextView, ordersOf, ownView } from "./view.ts";
+import { dialAddresses, emptyView, nextView, ordersOf, ownView } from "./view.ts";
 
 /** A lease counts only together with the view that came before it. */
 interface Knowledge {
@@ -44,7 +44,7 @@ export class Agent {
     this.#receipts = new Receipts(ports);
     this.#uplink = new Uplink(ports, {
       identity: () => this.#told.identity,
-      addresses: () => [...new Set([...this.#told.identity.addresses, ...memberAddresses(this.#told.view)])],
+      addresses: () => dialAddresses(this.#told.identity.addresses, this.#told.view),
       onFrame: (frame, clusterId) => this.#receive(frame, clusterId),
       onConfirmed: (leaseUntil) => this.#confirmed(leaseUntil),
     });

@@ -19,11 +19,13 @@ export function nextView(before: View, frame: Frame<"view">): View {
 
 export const ownView = (view: View, name: string): OwnView | undefined => view.things[`agent/${name}`] as OwnView | undefined;
 
-/** The members' agent ports. */
-export const memberAddresses = ({ things }: View): readonly string[] =>
-  Object.entries(things).flatMap(([thing, value]) =>
-    thing.startsWith("node/") ? [agentAddressOf((value as { readonly address: string }).address)] : [],
+/** The addresses that a person has named, and the members' agent ports. A member that was named by its API port counts once. */
+export function dialAddresses(named: readonly string[], { things }: View): readonly string[] {
+  const members = Object.entries(things).flatMap(([thing, value]) =>
+    thing.startsWith("node/") ? [(value as { readonly address: string }).address] : [],
   );
+  return [...new Set([...named.filter((address) => !members.includes(address)), ...members.map(agentAddressOf)])];
+}
 
 export function ordersOf(view: View, name: string, leaseUntil: number): Orders {
   const duty = ownView(view, name)?.duty;
