@@ -43,8 +43,9 @@ const read = (...path: readonly string[]): string => readFileSync(join(...path),
 const statusOf = (folder: string) => askAgent(folder, { t: "status" });
 const submit = async (command: object) =>
   expect(await operator.any("POST", "/v1/commands", command)).toMatchObject({ status: 200 });
-const until = (folder: string, wanted: Partial<AgentStatus>) =>
-  expect.poll(() => statusOf(folder), { timeout: 60_000 }).toMatchObject(wanted);
+const until = async (folder: string, wanted: Partial<AgentStatus>) => {
+  await expect.poll(() => statusOf(folder), { timeout: 60_000 }).toMatchObject(wanted);
+};
 const gone = (folder: string) => eventually("its end", 60_000, async () => (await statusOf(folder)) === null || undefined);
 const daemon = (folder: string, env: NodeJS.ProcessEnv = {}) =>
   spawnSync(process.execPath, [builtDaemon, "agent", "--data-dir", folder], { env, encoding: "utf8", timeout: 60_000 });

@@ -4,7 +4,7 @@ import { basename, dirname, join } from "node:path";
 import { systemFolder, type AgentFolder } from "@aether/node/agent/folder";
 import { AgentFault, shellWord } from "@aether/node/agent/host";
 import { checkedName } from "@aether/node/agent/join-settings";
-import { agentFolder } from "@aether/node/daemon/agent-main";
+import { agentFolder } from "@aether/node/configuration/agent-folder";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";

@@ -18,13 +18,13 @@ describe.skipIf(obstacle !== null)(
     const on = (script: string) =>
       lab.on("alpha", `set -e; export HOME=/root; aether() { /opt/node /opt/dist/aether.js "$@"; }\n${script}`);
     const status = async () => JSON.parse(await on("aether agent status -o json || true")) as { readonly pid: number };
-    const until = (wanted: object) => expect.poll(status, { timeout: 90_000, interval: 500 }).toMatchObject(wanted);
+    const until = async (wanted: object) => {
+      await expect.poll(status, { timeout: 90_000, interval: 500 }).toMatchObject(wanted);
+    };
 
     beforeAll(async () => {
       lab = await HostsLab.open([{ name: "alpha" }]);
-      const modules = [
-        ...new Set(moduleFiles(checkout, { platform: "linux", arch: process.arch as "x64" }).map(({ name }) => name)),
-      ];
+      const modules = [...new Set(moduleFiles(checkout, { platform: "linux", arch: process.arch }).map(({ name }) => name))];
       const parts = ["-C", checkout, ...modules, "-C", join(checkout, "packages/cli"), "dist", "package.json"];
       await lab.sh(`tar -ch ${parts.map(quoted).join(" ")} | sh machine.sh alpha run 'tar -xC /opt'
 sh machine.sh alpha run 'cat >/opt/node; chmod +x /opt/node' <${quoted(process.execPath)}`);

@@ -52,7 +52,11 @@ export async function serveControl(
 export async function askAgent(folder: string, request: ControlRequest): Promise<AgentStatus | null> {
   try {
     const place = await socketIn(folder);
-    return (await receive(connect(place.path).end(JSON.stringify(request))).finally(place.close)) as AgentStatus;
+    try {
+      return (await receive(connect(place.path).end(JSON.stringify(request)))) as AgentStatus;
+    } finally {
+      await place.close();
+    }
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "EACCES") throw error;
     return null;

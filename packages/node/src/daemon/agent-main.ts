@@ -1,12 +1,11 @@
 /** `aetherd agent`: from command line and environment to a running agent and its exit code. */
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { takeLock } from "@aether/cloud/local/lock";
-import { AgentFolder, systemFolder } from "../agent/folder.ts";
+import { systemFolder, type AgentFolder } from "../agent/folder.ts";
 import { AgentFault } from "../agent/host.ts";
 import { checkedAddresses, checkedName, checkedToken, type JoinSettings } from "../agent/join-settings.ts";
 import { AgentProcess } from "../agent/process.ts";
-import { writeDurably } from "../member/durable-file.ts";
+import { agentFolder } from "../configuration/agent-folder.ts";
 import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
 import { LogTail } from "../process/log-tail.ts";
 import { standardLog } from "../process/log.ts";
@@ -35,11 +34,6 @@ Exit codes:
    73   the data folder is in use
    74   the cluster refused the join
 `;
-
-const lockWaitMs = 1_000;
-const disk = { writeDurably, takeLock: (path: string) => takeLock(path, "agent", lockWaitMs) };
-
-export const agentFolder = (path: string): AgentFolder => new AgentFolder(path, disk);
 
 export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv): Promise<ExitCode> {
   try {

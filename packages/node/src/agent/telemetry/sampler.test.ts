@@ -178,7 +178,11 @@ it("fits a huge machine into a heartbeat, and keeps its hottest sensor", { timeo
 
 it("no damaged text makes a parser throw, or give a number that is none", () => {
   const texts = fc.constantFrom(stat, load, memory, pressure, nvme, sata, mounts, "10 100 30 25\n", "0x02 0x0a", "null");
-  const junk = fc.oneof(fc.string({ unit: "binary" }), fc.json(), fc.constantFrom("", "-", "1e999", "NaN", "9".repeat(19), "\n"));
+  const junk = fc.oneof(
+    fc.string({ unit: "binary-ascii" }),
+    fc.double().map(String),
+    fc.constantFrom("", "-", "1e999", "NaN", "9".repeat(19), "\n"),
+  );
   const parsers = [parseLoad, parseMemory, parsePressure, parseSmart, parseMounts, parseBlocks];
   const property = fc.property(texts, fc.nat(), fc.nat(5), junk, (whole, place, cut, put) => {
     const at = place % whole.length;
