@@ -37,11 +37,14 @@ describe("completion in bash", () => {
     expect(tab("aether ")).toEqual(expect.arrayContaining(["cluster", "node", "settings", "events", "version"]));
     expect(tab("aether ")).not.toContain("__complete");
     expect(tab("aether cluster st")).toEqual(["status", "start", "stop"]);
+    expect(tab("aether agent token ")).toEqual(["create", "list", "revoke"]);
     expect(tab("aether -o json cluster b")).toEqual(["bootstrap"]);
   });
 
   it("knows the flags of a command, and the words that a flag takes", () => {
     expect(tab("aether events --fo")).toEqual(["--follow", "--for"]);
+    expect(tab("aether node list --role ")).toEqual(["all", "member", "agent"]);
+    expect(tab("aether operator add ann --role v")).toEqual(["viewer"]);
     expect(tab("aether cluster status -o j")).toEqual(["json"]);
   });
 
