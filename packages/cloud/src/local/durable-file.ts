@@ -33,12 +33,15 @@ export async function writeDurably(path: string, text: string, mode = 0o644): Pr
  * a folder that exists does not (/proc, an automounter): here that is an error like any other.
  */
 export async function makeFolder(path: string, mode: number): Promise<void> {
-  const made = await mkdir(path, { mode }).catch((error: unknown) => error);
-  if (made === undefined || (errnoOf(made) === "EEXIST" && (await isFolder(path)))) return;
-  const above = dirname(path);
-  if (errnoOf(made) !== "ENOENT" || above === path || (await isFolder(above))) throw made;
-  await makeFolder(above, mode);
-  await makeFolder(path, mode);
+  const make = (): Promise<void> =>
+    mkdir(path, { mode }).catch(async (error: unknown) => {
+      if (errnoOf(error) !== "EEXIST" || !(await isFolder(path))) throw error;
+    });
+  await make().catch(async (error: unknown) => {
+    if (errnoOf(error) !== "ENOENT" || dirname(path) === path) throw error;
+    await makeFolder(dirname(path), mode);
+    await make();
+  });
 }
 
 const isFolder = (path: string): Promise<boolean> =>
