@@ -16,6 +16,7 @@ import { caFile, pairOf } from "../identity/pki.ts";
 import { clusterFolder, type ClusterFolder } from "../home/home.ts";
 import { refuseHalfRecovered } from "../home/recover-journal.ts";
 import { exit, Failure } from "../shell/failure.ts";
+import { agentNodeOptions } from "@aether/node/process/node-options";
 import { findDaemon } from "../bundle/find-daemon.ts";
 
 const graceMs = 15_000;
@@ -39,7 +40,7 @@ export const localAgentProvider = (name: string, { root }: ClusterFolder, agents
     cluster: name,
     registryDir: join(root, "agent-instances"),
     nodesDir: join(root, "agents"),
-    daemon: findDaemon(),
+    daemon: { ...findDaemon(), nodeOptions: agentNodeOptions },
     graceMs,
     agentsJoin,
   });

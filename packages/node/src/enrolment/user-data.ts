@@ -4,7 +4,7 @@
  */
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
-import { daemonNodeOptions } from "../process/node-options.ts";
+import { agentNodeOptions, daemonNodeOptions } from "../process/node-options.ts";
 import { joinFileText, type JoinFile, type JoinFileVersion } from "./join-file.ts";
 import { joinFileNames, paths, startScript, unit, type Bundle, type StartAs } from "./start-script.ts";
 
@@ -39,7 +39,7 @@ function cloudConfig(as: StartAs, path: string, content: string, bundle: Bundle 
   const files = [
     { path, permissions: "0600", content },
     { path: paths.script, permissions: "0755", content: startScript(bundle, as) },
-    { path: paths.unit, permissions: "0644", content: unit(daemonNodeOptions, as) },
+    { path: paths.unit, permissions: "0644", content: unit(as === "agent" ? agentNodeOptions : daemonNodeOptions, as) },
   ];
   return { write_files: files, runcmd: [["sh", paths.script]] };
 }
