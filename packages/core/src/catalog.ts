@@ -71,6 +71,7 @@ export const eventCatalog: ReadonlyMap<string, { readonly noun: string; readonly
   ["AgentJoined", { noun: "agent", times: [] }],
   ["AgentRestored", { noun: "agent", times: [] }],
   ["AgentReported", { noun: "agent", times: [] }],
+  ["AgentHandedOver", { noun: "agent", times: [] }],
   ["AgentAdmitted", { noun: "agent", times: [] }],
   ["AgentLabelled", { noun: "agent", times: [] }],
   ["AgentDrainStarted", { noun: "agent", times: [] }],

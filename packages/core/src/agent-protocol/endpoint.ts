@@ -14,9 +14,9 @@ export const agentPortOffset = 1_000;
 export const agentPortOf = (memberPort: number): number =>
   memberPort + agentPortOffset <= 65_535 ? memberPort + agentPortOffset : memberPort - agentPortOffset;
 
-/** Throws on what is no address. */
+/** What is no address stays as it is, and fails when it is dialled. */
 export function agentAddressOf(memberAddress: string): string {
   const place = parseAddress(memberAddress);
-  if (place === null) throw new RangeError(`${memberAddress} is no address`);
+  if (place === null) return memberAddress;
   return addressText({ host: place.host, port: agentPortOf(place.port) });
 }

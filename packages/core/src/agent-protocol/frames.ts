@@ -4,7 +4,10 @@
  */
 type Check<T> = (value: unknown) => value is T;
 type Fields = Readonly<Record<string, Check<unknown>>>;
-type Checked<F extends Fields> = { readonly [K in keyof F]: F[K] extends Check<infer T> ? T : never };
+type ValueOf<C> = C extends Check<infer T> ? T : never;
+type Checked<F extends Fields> = { readonly [K in keyof F]?: ValueOf<F[K]> } & {
+  readonly [K in keyof F as undefined extends ValueOf<F[K]> ? never : K]: ValueOf<F[K]>;
+};
 type FrameIn<T extends Readonly<Record<string, Fields>>> = { [K in keyof T]: { readonly t: K } & Checked<T[K]> }[keyof T];
 
 const anything = (_value: unknown): _value is unknown => true;
@@ -30,7 +33,7 @@ const succession = { clusterId: text, generation: count, origins: texts, signatu
 const ofAgent = {
   join: { secret: text, name: text, request: text },
   hello: { level: count, version: text, boot: text },
-  beat: { n: count, telemetry: anything },
+  beat: { n: count, telemetry: anything, fault: optional(text) },
   receipts: { stamp: struct({ epoch, boot: text, sequence: count }), states: table },
   answer: { id: count, body: anything, fault: optional(text) },
   leave: {},
@@ -39,11 +42,11 @@ const ofAgent = {
 const ofMember = {
   joined: { name: text, clusterId: text, origin: text, generation: count, ca: text, certificate: text },
   view: { epoch, level: count, whole: flag, things: table, removed: texts, refused: table },
-  confirmed: { n: count, lease: flag },
+  confirmed: { n: count, lease: flag, leaseMs: count, beatMs: count },
   recorded: { sequence: count, things: texts },
-  certificate: { certificate: text, succession: optional(struct(succession)) },
+  certificate: { certificate: text, ca: optional(text), succession: optional(struct(succession)) },
   ask: { id: count, topic: text, body: anything, withinMs: count },
-  refused: { reason: text, message: text, hint: text },
+  refused: { reason: text, message: text, hint: text, retryMs: optional(count) },
 };
 
 export type AgentFrame = FrameIn<typeof ofAgent>;

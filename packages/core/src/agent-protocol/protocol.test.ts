@@ -21,7 +21,7 @@ const spoken = [
     parseMemberFrame,
     '{"t":"view","epoch":{"generation":1,"index":9},"level":3,"whole":true,"things":{},"removed":[],"refused":{}}',
   ],
-  [parseMemberFrame, '{"t":"confirmed","n":1,"lease":true}'],
+  [parseMemberFrame, '{"t":"confirmed","n":1,"lease":true,"leaseMs":15000,"beatMs":5000}'],
   [parseMemberFrame, '{"t":"recorded","sequence":4,"things":["agent/box"]}'],
   [parseMemberFrame, '{"t":"certificate","certificate":"b"}'],
   [parseMemberFrame, '{"t":"ask","id":1,"topic":"log","withinMs":250}'],

@@ -1,4 +1,4 @@
-/** The times that agents and members of all releases count on, in milliseconds. */
+/** The times of sessions, in milliseconds. Agents take `beatMs` and `leaseMs` from each confirmation. */
 
 export const beatMs = 5_000;
 /** An agent whose heartbeat is not confirmed in this time dials another member. */

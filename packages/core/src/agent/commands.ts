@@ -46,6 +46,8 @@ export const ShutDownAgent = defineCommand({
 export const RevokeAgent = defineCommand({ ...operator, type: "RevokeAgent", fields: { reason } });
 /** Its due time has come: a shutdown ends without its receipt, or the row of one that left is removed. */
 export const ExpireAgent = defineCommand({ ...member, type: "ExpireAgent", fields: {} });
+/** The leader has waited out the lease that was valid at the entry `since`. */
+export const CompleteHandover = defineCommand({ ...member, type: "CompleteHandover", fields: { since: Index } });
 /** For many at once; the id is any of them. It skips those whose contact has changed after the index `asOf`. */
 export const RecordAgentContact = defineCommand({
   ...member,

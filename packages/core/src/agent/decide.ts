@@ -8,7 +8,7 @@ import { members } from "../node/state.ts";
 import { contactEvent, dutyWord } from "../node/transitions.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import { agents, dueOf, standingOf, type AgentRow } from "./state.ts";
+import { agents, dueOf, isJudged, standingOf, takesLease, type AgentRow } from "./state.ts";
 import { allows, isDrained } from "./transitions.ts";
 
 const nothing: Decision = { events: [] };
@@ -18,9 +18,19 @@ export const agentRules = [
   commands.ReportAgent.decidedBy(
     withRow((row, { id, stamp, state }) => {
       if (!isNewer(stamp, row.report?.stamp)) return reject("stale", `node ${id} has sent a newer receipt`);
-      return { events: [events.AgentReported.of(id, { stamp, state }), ...completed(id, row, state)] };
+      const reported = events.AgentReported.of(id, { stamp, state });
+      if (row.duty === "joining") return { events: [reported, events.AgentAdmitted.of(id, {})] };
+      // What this boot says proves nothing while the one before may still work.
+      const isAlone = row.handover === null && !takesLease(row, stamp.boot);
+      return { events: [reported, ...(isAlone ? completed(id, row, state) : [])] };
     }),
   ),
+  commands.CompleteHandover.decidedBy((world, { id, since }) => {
+    const row = world.get(agents, id)?.row;
+    if (row?.handover !== since) return nothing;
+    const steps = row.report === null || row.left ? [] : completed(id, row, row.report.state);
+    return { events: [events.AgentHandedOver.of(id, {}), ...steps] };
+  }),
   commands.LeaveAgent.decidedBy(
     withRow((row, { id }) =>
       row.duty === "shutting-down"
@@ -82,7 +92,7 @@ export const agentRules = [
     events: [...new Set(names)].flatMap((name) => {
       const row = world.get(agents, name)?.row;
       const isStep =
-        row !== undefined && !row.left && row.contactIndex <= asOf && contactEvent(row.contact, contact) !== undefined;
+        row !== undefined && isJudged(row) && row.contactIndex <= asOf && contactEvent(row.contact, contact) !== undefined;
       return isStep ? [contactEvents[contact].of(name, {})] : [];
     }),
   })),
@@ -106,7 +116,6 @@ function withRow<C extends Command>(rule: (row: AgentRow, command: C, context: D
 
 /** The step of duty that a receipt proves. */
 function completed(id: string, row: AgentRow, { running, obeys }: events.Report): readonly DomainEvent[] {
-  if (row.duty === "joining") return [events.AgentAdmitted.of(id, {})];
   if (running > 0 || obeys !== row.since.index) return [];
   if (row.duty === "draining") return [events.AgentDrained.of(id, {})];
   return row.duty === "shutting-down" ? [events.AgentLeft.of(id, { confirmed: true })] : [];

@@ -29,6 +29,8 @@ export const Report = Schema.Struct({
   refused: Things,
   /** Index of the entry that ordered the drain or shutdown which it carries out; null while it may carry work. */
   obeys: Schema.NullOr(Index),
+  /** There while the states of its things have not all been recorded in this generation. */
+  partial: Schema.optionalKey(Schema.Literal(true)),
 });
 export type Report = typeof Report.Type;
 
@@ -52,6 +54,8 @@ export const AgentJoined = defineEvent({
 });
 export const AgentRestored = defineEvent({ ...first, type: "AgentRestored", fields: Desired.fields });
 export const AgentReported = defineEvent({ ...first, type: "AgentReported", fields: { stamp: Stamp, state: Report } });
+/** The lease of the boot or box that had the name before has run out. */
+export const AgentHandedOver = defineEvent({ ...first, type: "AgentHandedOver", fields: {} });
 export const AgentAdmitted = defineEvent({ ...first, type: "AgentAdmitted", fields: {} });
 export const AgentLabelled = defineEvent({ ...first, type: "AgentLabelled", fields: { profile: Profile } });
 export const AgentDrainStarted = defineEvent({ ...first, type: "AgentDrainStarted", fields: { reason: Reason } });
@@ -76,6 +80,7 @@ export const agentEvents = [
   AgentJoined,
   AgentRestored,
   AgentReported,
+  AgentHandedOver,
   AgentAdmitted,
   AgentLabelled,
   AgentDrainStarted,

@@ -1,5 +1,5 @@
 /** An agent: a name bound to a key. */
-import { lostMs, stopMs } from "../agent-protocol/times.ts";
+import { stopMs } from "../agent-protocol/times.ts";
 import { defaultProfile, type Profile } from "../agent-token/profile.ts";
 import type { EventContext } from "../kernel/event.ts";
 import type { Stamp } from "../kernel/view.ts";
@@ -11,6 +11,8 @@ import { agentTransitions, allows, type DutyEvent } from "./transitions.ts";
 export interface AgentRow {
   /** SHA-256 of its public key; null while it is expected. */
   readonly key: string | null;
+  /** Index of the entry that gave the name to this key. A box that replaces another has a higher one. */
+  readonly incarnation: number;
   /** Id of the token that it joined with, and the IP address that it came from. */
   readonly token: string | null;
   readonly address: string | null;
@@ -23,12 +25,14 @@ export interface AgentRow {
   /** Why it is drained, shut down or revoked. */
   readonly reason: string;
   readonly left: boolean;
+  /** It has left, and said itself that nothing runs on it. */
+  readonly vacated: boolean;
   readonly revoked: boolean;
   readonly contact: Contact;
   readonly contactIndex: number;
   readonly report: { readonly stamp: Stamp; readonly state: Report } | null;
-  /** Until this time another boot may hold the lease of this name. */
-  readonly leaseFrom: number;
+  /** While another boot or box may still hold the lease of this name: index of the entry with which it lost the name. */
+  readonly handover: number | null;
 }
 
 export type Standing = "expected" | "active" | "revoked" | "left";
@@ -44,6 +48,13 @@ const leftKeptMs = 366 * 86_400_000;
 
 export const dueOf = ({ duty, since, left }: AgentRow): number | null =>
   duty === "shutting-down" ? since.at + (left ? leftKeptMs : stopMs) : null;
+
+/** Whether the leader listens for it. Also for one that is revoked or was thrown out: `lost` says that its lease is over. */
+export const isJudged = ({ key, vacated }: AgentRow): boolean => key !== null && !vacated;
+
+/** The generation in which it has said all that runs on it, or 0. */
+export const reportedIn = ({ report }: AgentRow): number =>
+  report === null || report.state.partial ? 0 : report.stamp.epoch.generation;
 
 const ifActive = (key: (row: AgentRow) => string) => (row: AgentRow) => (standingOf(row) === "active" ? [key(row)] : []);
 
@@ -61,7 +72,7 @@ export const agents: Table<AgentRow, "standing" | "contact" | "generation" | "ma
   indexes: {
     standing: (row) => [standingOf(row)],
     contact: ifActive((row) => row.contact),
-    generation: ifActive((row) => String(row.report?.stamp.epoch.generation ?? 0)),
+    generation: ifActive((row) => String(reportedIn(row))),
     managed: managedKeys,
   },
   due: dueOf,
@@ -85,9 +96,11 @@ export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, contex
   const since = { index: context.index, at: context.at };
   switch (event.type) {
     case "AgentReported": {
-      const leaseFrom = row.report?.stamp.boot === event.stamp.boot ? row.leaseFrom : leaseAfter(row, context.at);
-      return { ...row, report: { stamp: event.stamp, state: event.state }, leaseFrom };
+      const handover = takesLease(row, event.stamp.boot) ? context.index : row.handover;
+      return { ...row, report: { stamp: event.stamp, state: event.state }, handover };
     }
+    case "AgentHandedOver":
+      return { ...row, handover: null };
     case "AgentLabelled":
       return { ...row, profile: event.profile };
     case "AgentAdmitted":
@@ -100,7 +113,7 @@ export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, contex
     case "AgentDrainCancelled":
       return { ...step(row, event.type), since, reason: "" };
     case "AgentLeft":
-      return { ...step(row, event.type), left: true };
+      return { ...step(row, event.type), left: true, vacated: event.confirmed };
     case "AgentRevoked":
       return { ...row, revoked: true, reason: event.reason };
     case "AgentSuspected":
@@ -117,12 +130,13 @@ function step(row: AgentRow, event: DutyEvent): AgentRow {
   return { ...row, duty: agentTransitions[event].to };
 }
 
-/** When somebody else may have the lease of this row's boot. */
-const leaseAfter = (row: AgentRow, at: number): number =>
-  row.report === null || row.contact === "lost" ? row.leaseFrom : at + lostMs;
+/** Whether giving the name to this boot takes it from one that may hold a lease. */
+export const takesLease = (row: AgentRow, boot: string | null): boolean =>
+  row.report !== null && row.report.stamp.boot !== boot && row.contact !== "lost";
 
 const fresh = (before: AgentRow | undefined, { index, at }: EventContext): AgentRow => ({
   key: null,
+  incarnation: index,
   token: null,
   address: null,
   managed: false,
@@ -131,9 +145,10 @@ const fresh = (before: AgentRow | undefined, { index, at }: EventContext): Agent
   since: { index, at },
   reason: "",
   left: false,
+  vacated: false,
   revoked: false,
   contact: "unknown",
   contactIndex: index,
   report: null,
-  leaseFrom: before === undefined ? 0 : leaseAfter(before, at),
+  handover: before !== undefined && takesLease(before, null) ? index : (before?.handover ?? null),
 });

@@ -7,6 +7,8 @@ import type { AgentRow } from "./state.ts";
 
 export interface OwnView extends Profile {
   readonly duty: Duty;
+  /** False when all work is to end. */
+  readonly carries: boolean;
   /** Index of the entry that ordered the duty. */
   readonly since: number;
   /** The boot that gets the lease. */
@@ -18,6 +20,7 @@ export const agentView: NounView<AgentRow> = {
   render: ({ profile, duty, since, report }): OwnView => ({
     ...profile,
     duty,
+    carries: duty === "joining" || duty === "on-duty",
     since: since.index,
     boot: report?.stamp.boot ?? null,
   }),

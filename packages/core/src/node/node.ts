@@ -1,4 +1,5 @@
 /** The noun `node`; ids are names. */
+import { agentAddressOf } from "../agent-protocol/endpoint.ts";
 import { defineNoun } from "../kernel/noun.ts";
 import { nodeRules } from "./decide.ts";
 import { nodeEvents } from "./events.ts";
@@ -10,7 +11,11 @@ export const node = defineNoun({
   events: nodeEvents,
   commands: nodeRules,
   evolve: evolveNode,
-  view: { to: "all", render: ({ address, left }) => (address === null || left ? undefined : { address }) },
+  view: {
+    to: "all",
+    render: ({ address, left }) =>
+      address === null || left ? undefined : { address, agentAddresses: [agentAddressOf(address)] },
+  },
   backup: {
     folder: "nodes",
     boundToCluster: true,

@@ -1,7 +1,7 @@
 /** A node as the API shows it: the member and the agent of one name. */
 import * as Schema from "effect/Schema";
 import { Profile } from "../agent-token/profile.ts";
-import { agents, standingOf, type AgentRow } from "../agent/state.ts";
+import { agents, reportedIn, standingOf, type AgentRow } from "../agent/state.ts";
 import { Count, named } from "../kernel/route-shapes.ts";
 import type { World } from "../kernel/world.ts";
 import { members } from "../node/state.ts";
@@ -100,6 +100,6 @@ function showAgent({
   report,
 }: AgentRow): typeof AgentAnswer.Type {
   const { version = null, level = null, running = null, strays = [], refused = [] } = report?.state ?? {};
-  const reported = { version, level, generation: report?.stamp.epoch.generation ?? null, running, strays, refused };
+  const reported = { version, level, generation: reportedIn(row) || null, running, strays, refused };
   return { address, duty, contact, left, reason, ...profile, revoked, managed, joined: key !== null, token, ...reported };
 }

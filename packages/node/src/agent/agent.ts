@@ -6,7 +6,7 @@ import { addedAddresses } from "./join-settings.ts";
 import type { AgentIdentity, AgentPorts, Ending, Orders, View } from "./ports.ts";
 import { Receipts } from "./receipts.ts";
 import { Uplink } from "./uplink.ts";
-import { dialAddresses, emptyView, nextView, ordersOf, ownView } from "./view.ts";
+import { changedThings, dialAddresses, emptyView, nextView, ordersOf, ownView } from "./view.ts";
 
 /** A lease counts only together with the view that came before it. */
 interface Knowledge {
@@ -16,9 +16,11 @@ interface Knowledge {
 }
 
 const saveAgainMs = 1_000;
+const stuckMs = 5_000;
 /** Between two claims of a name whose row has another boot. Longer than a lease takes to change hands. */
 const claimMs = 120_000;
-const namedMax = 100;
+/** As many names, and as long, as a report takes. */
+const named = (things: readonly string[]): readonly string[] => things.slice(0, 100).map((thing) => thing.slice(0, 200));
 
 export class Agent {
   readonly #p: AgentPorts;
@@ -27,7 +29,8 @@ export class Agent {
   /** What it was told, and how much of that is on disk. It acts on the second. */
   #told: Knowledge;
   #stored: Knowledge;
-  #saving = false;
+  /** Since when it has been trying to store the same news. */
+  #savingSince: number | null = null;
   #saveFault = "";
   #sessionEpoch: Epoch = emptyView.epoch;
   #claimedAt: number;
@@ -46,6 +49,7 @@ export class Agent {
       identity: () => this.#told.identity,
       addresses: () => dialAddresses(this.#told.identity.addresses, this.#told.view),
       onFrame: (frame, clusterId) => this.#receive(frame, clusterId),
+      fault: () => this.#fault(),
       onConfirmed: (leaseUntil) => this.#confirmed(leaseUntil),
     });
   }
@@ -93,17 +97,18 @@ export class Agent {
     if (this.#uplink.member === null || compareEpochs(view.epoch, this.#sessionEpoch) < 0) return;
     const { running = [], states = {} } = this.#p.work?.observe() ?? {};
     const isInView = (thing: string): boolean => Object.hasOwn(view.things, thing);
+    const ofView = Object.fromEntries(Object.entries(states).filter(([thing]) => isInView(thing)));
+    const isPartial = !this.orders.settled && !this.#receipts.isComplete(view.epoch.generation, Object.keys(ofView));
     const own: Report = {
       version: this.#p.version,
       level: this.#p.level,
       running: running.length,
-      strays: running.filter((thing) => !isInView(thing)).slice(0, namedMax),
-      refused: view.refused.slice(0, namedMax),
+      strays: named(running.filter((thing) => !isInView(thing))),
+      refused: named(view.refused),
       obeys: this.orders.carries ? null : (ownView(view, identity.name)?.since ?? null),
+      ...(isPartial ? { partial: true } : {}),
     };
-    // Its own comes last: it may complete a drain or settle a generation, which takes the others for known.
-    const all = [...Object.entries(states).filter(([thing]) => isInView(thing)), [`agent/${identity.name}`, own] as const];
-    const frame = this.#receipts.next(view.epoch, Object.fromEntries(all));
+    const frame = this.#receipts.next(view.epoch, { ...ofView, [`agent/${identity.name}`]: own });
     if (frame !== null) this.#uplink.send(frame);
   }
 
@@ -139,11 +144,11 @@ export class Agent {
     return ownView(view, this.#told.identity.name)?.boot === this.#p.boot;
   }
 
-  #takeCertificate({ certificate, succession }: Frame<"certificate">, clusterId: string): void {
+  #takeCertificate({ certificate, ca, succession }: Frame<"certificate">, clusterId: string): void {
     const { identity, view } = this.#told;
     if (clusterId === identity.clusterId) {
       this.#p.log.info("certificate-renewed", {});
-      return this.#learn({ identity: { ...identity, certificate } });
+      return this.#learn({ identity: { ...identity, certificate, ca: ca ?? identity.ca } });
     }
     const follows =
       succession?.clusterId === clusterId &&
@@ -168,7 +173,7 @@ export class Agent {
     }
     if (this.#leaving) this.leave();
     this.#receipts.retry();
-    this.#learn({ leaseUntil: Math.max(leaseUntil, this.#told.leaseUntil) });
+    this.#learn({ leaseUntil });
   }
 
   async #answer({ id, topic, body, withinMs }: Frame<"ask">): Promise<void> {
@@ -177,10 +182,10 @@ export class Agent {
     try {
       const respond = this.#p.topics.get(topic);
       if (respond === undefined) throw new Error(`version ${this.#p.version} does not know the question ${topic}`);
-      answer = { t: "answer", id, body: await respond(body, withinMs), fault: undefined };
+      answer = { t: "answer", id, body: await respond(body, withinMs) };
       if (Buffer.byteLength(JSON.stringify(answer)) > agentFrameBytesMax) throw new Error("the answer is too large");
     } catch (error) {
-      answer = { t: "answer", id, body: undefined, fault: messageOf(error) };
+      answer = { t: "answer", id, fault: messageOf(error) };
     }
     // In another session the id means another question.
     if (session === this.#sessionEpoch) this.#uplink.send(answer);
@@ -195,12 +200,12 @@ export class Agent {
 
   #learn(news: Partial<Knowledge>): void {
     this.#told = { ...this.#told, ...news };
-    if (!this.#saving) void this.#save();
+    if (this.#savingSince === null) void this.#save();
   }
 
   /** A disk that takes nothing freezes the orders, and the lease runs out. */
   async #save(): Promise<void> {
-    this.#saving = true;
+    this.#savingSince = this.#p.clock.now();
     while (this.#stored !== this.#told && !this.#stopped) {
       const next = this.#told;
       try {
@@ -212,10 +217,17 @@ export class Agent {
         await new Promise<void>((resume) => this.#p.clock.after(saveAgainMs, resume));
         continue;
       }
-      [this.#stored, this.#saveFault] = [next, ""];
+      // A thing that was assigned anew may have had another agent's receipts meanwhile.
+      this.#receipts.forget(changedThings(this.#stored.view, next.view).filter((thing) => !thing.startsWith("agent/")));
+      [this.#stored, this.#saveFault, this.#savingSince] = [next, "", this.#p.clock.now()];
       if (!this.#stopped) this.#act();
     }
-    this.#saving = false;
+    this.#savingSince = null;
+  }
+
+  #fault(): string | undefined {
+    const isStuck = this.#savingSince !== null && this.#p.clock.now() - this.#savingSince > stuckMs;
+    return isStuck ? `it cannot store its view: ${this.#saveFault.slice(0, 200) || "the disk does not answer"}` : undefined;
   }
 
   #act(): void {

@@ -1,11 +1,11 @@
 /** An agent's connections: TLS first, then a check of the server, and only then the websocket. */
-import { X509Certificate, type KeyObject } from "node:crypto";
+import type { KeyObject } from "node:crypto";
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
 import { agentAddressOf, sessionAlpn, sessionPath } from "@aether/core/agent-protocol/endpoint";
 import { memberFrameBytesMax, type Link } from "@aether/core/agent-protocol/frames";
 import { parseAddress } from "@aether/core/kernel/address";
 import { WebSocket } from "ws";
-import { clusterOfMember } from "./keys.ts";
+import { clusterOfMember, keysOf } from "./keys.ts";
 import type { AgentPorts, DialEvents } from "./ports.ts";
 
 /** The id of the server's cluster, or why it is not believed. */
@@ -15,19 +15,19 @@ const apiPort = "this is not the member's port for agents";
 
 /** For the holder of this private key. A member's API port leads on to its port for agents. */
 export function makeDial(key: string): AgentPorts["dial"] {
-  let parsed: { readonly cert: string; readonly context: SecureContext; readonly caKey: KeyObject } | undefined;
+  let parsed: { readonly cert: string; readonly context: SecureContext; readonly caKeys: readonly KeyObject[] } | undefined;
   return (address, { ca, certificate: cert }, events) => {
     // An empty `ca` keeps the system's authorities from being loaded, and the CA from being sent along.
     if (parsed?.cert !== cert)
       parsed = {
         cert,
         context: createSecureContext({ ca: [], cert, key, minVersion: "TLSv1.3" }),
-        caKey: new X509Certificate(ca).publicKey,
+        caKeys: keysOf(ca),
       };
-    const { context, caKey } = parsed;
+    const { context, caKeys } = parsed;
     const check: ServerCheck = (socket) => {
       const shown = socket.getPeerX509Certificate();
-      return (shown && clusterOfMember(shown, caKey)) ?? new Error("the server is no member of this cluster");
+      return (shown && clusterOfMember(shown, ...caKeys)) ?? new Error("the server is no member of this cluster");
     };
     const onClose = (why: string): void => {
       if (why === apiPort) link = openLink(agentAddressOf(address), context, check, events);

@@ -31,12 +31,16 @@ export function makeToken(
   return { text: tokenText({ clusterId, pin: pinOf(new X509Certificate(ca)), secret }), hash: secretHash(secret) };
 }
 
-export const isSignedBy = (ca: string, statement: string, signature: string): boolean =>
-  verify("sha256", Buffer.from(statement), new X509Certificate(ca).publicKey, Buffer.from(signature, "base64"));
+/** The public keys of one or more certificates. */
+export const keysOf = (certificates: string): readonly KeyObject[] =>
+  certificates.split(/(?=-----BEGIN )/).map((pem) => new X509Certificate(pem).publicKey);
 
-/** The cluster id of a member's certificate that this CA signed; null for any other certificate. Dates are not judged. */
-export function clusterOfMember(certificate: X509Certificate, caKey: KeyObject): string | null {
-  if (!certificate.verify(caKey)) return null;
+export const isSignedBy = (ca: string, statement: string, signature: string): boolean =>
+  keysOf(ca).some((key) => verify("sha256", Buffer.from(statement), key, Buffer.from(signature, "base64")));
+
+/** The cluster id of a member's certificate that one of these CAs signed; null for any other certificate. Dates are not judged. */
+export function clusterOfMember(certificate: X509Certificate, ...caKeys: KeyObject[]): string | null {
+  if (!caKeys.some((key) => certificate.verify(key))) return null;
   return /^URI:aether:\/\/([0-9a-f]{32})\/member\//.exec(certificate.subjectAltName ?? "")?.[1] ?? null;
 }
 

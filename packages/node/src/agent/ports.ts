@@ -9,7 +9,7 @@ export interface AgentIdentity {
   /** The cluster in which its line began, and the generation in which it came to `clusterId`. */
   readonly origin: string;
   readonly generation: number;
-  /** PEM. */
+  /** PEM. `ca` has several certificates while the CA is being replaced. */
   readonly ca: string;
   readonly certificate: string;
   /** Members that a person named, "host:port". They are dialled besides those of the view. */
@@ -34,7 +34,10 @@ export interface Orders {
   readonly carries: boolean;
   /** False after a recovery, until the cluster knows what runs: nothing may be started, stopped or deleted because of the view. */
   readonly settled: boolean;
-  /** Singletons may start and run until this time of the agent's clock, and must have ended `stopMs` later. 0: this process has had no lease. */
+  /**
+   * Singletons may start and run until this time of the agent's clock, and must have ended `stopMs` later.
+   * 0 is no news: this process has had no lease, and one that an earlier process of this boot passed on still counts.
+   */
   readonly leaseUntil: number;
 }
 

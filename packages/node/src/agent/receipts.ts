@@ -14,6 +14,9 @@ export class Receipts {
   readonly #failed = new Set<string>();
   #sequence = 0;
   #generation = 0;
+  /** Recorded at least once in this generation, until that is complete. */
+  readonly #known = new Set<string>();
+  #completeIn = 0;
 
   constructor(p: Pick<AgentPorts, "boot" | "clock">) {
     this.#p = p;
@@ -22,7 +25,7 @@ export class Receipts {
   /** The frame to send now, if any. */
   next(epoch: Epoch, states: Readonly<Record<string, unknown>>): Frame<"receipts"> | null {
     if (this.#sent !== null) return null;
-    if (epoch.generation !== this.#generation) this.#recorded.clear();
+    if (epoch.generation !== this.#generation) for (const kept of [this.#recorded, this.#known]) kept.clear();
     this.#generation = epoch.generation;
     for (const thing of this.#recorded.keys()) if (!Object.hasOwn(states, thing)) this.#recorded.delete(thing);
     const sent = new Map<string, string>();
@@ -47,6 +50,7 @@ export class Receipts {
 
   recorded({ sequence, things }: Frame<"recorded">): void {
     if (sequence !== this.#sequence) return;
+    if (this.#completeIn !== this.#generation) for (const thing of things) this.#known.add(thing);
     for (const [thing, text] of this.#sent ?? []) {
       if (things.includes(thing)) this.#recorded.set(thing, text);
       else this.#failed.add(thing);
@@ -58,9 +62,15 @@ export class Receipts {
     this.#failed.clear();
   }
 
-  /** Sends all states again although they were recorded. */
-  forget(): void {
-    this.#recorded.clear();
+  /** Sends the states of these things, or of all, again although they were recorded. */
+  forget(things: Iterable<string> = this.#recorded.keys()): void {
+    for (const thing of things) this.#recorded.delete(thing);
+  }
+
+  /** Whether each of them has had a state recorded in this generation, or that has been so before. */
+  isComplete(generation: number, things: readonly string[]): boolean {
+    if (things.every((thing) => generation === this.#generation && this.#known.has(thing))) this.#completeIn = generation;
+    return this.#completeIn === generation;
   }
 
   /** A new session knows nothing of the frame under way. */

@@ -1,6 +1,6 @@
 /** Keeps one session alive: dials, greets, sends heartbeats, and goes to another member when they are not confirmed. */
-import { parseMemberFrame, type AgentFrame, type Link, type MemberFrame } from "@aether/core/agent-protocol/frames";
-import { beatMs, confirmMs, leaseMs } from "@aether/core/agent-protocol/times";
+import { parseMemberFrame, type AgentFrame, type Frame, type Link, type MemberFrame } from "@aether/core/agent-protocol/frames";
+import { confirmMs } from "@aether/core/agent-protocol/times";
 import type { AgentIdentity, AgentPorts } from "./ports.ts";
 
 export interface UplinkOwner {
@@ -8,12 +8,16 @@ export interface UplinkOwner {
   addresses(): readonly string[];
   /** `clusterId` is the member's. Of another cluster than the agent's, only `certificate` arrives. */
   onFrame(frame: MemberFrame, clusterId: string): void;
-  /** `leaseUntil` is 0 when the leader gave no lease. */
+  /** Why the agent cannot follow its view, if so. */
+  fault(): string | undefined;
+  /** `leaseUntil` is of the last lease that it got, or 0. */
   onConfirmed(leaseUntil: number): void;
 }
 
 /** A member lets a connection wait up to four seconds for its handshake. */
 const connectMs = 5_000;
+const hedgeMs = 750;
+const retryMsMax = 600_000;
 const pauseMs = { first: 500, max: 8_000 };
 
 export class Uplink {
@@ -22,7 +26,9 @@ export class Uplink {
   fault = "";
   readonly #p: AgentPorts;
   readonly #owner: UplinkOwner;
-  #link: Link | null = null;
+  /** Several only while none of them is open. */
+  #links: readonly Link[] = [];
+  #leaseUntil = 0;
   #address = "";
   /** Addresses that failed in this round, and how many whole rounds have. */
   readonly #tried = new Set<string>();
@@ -42,25 +48,29 @@ export class Uplink {
 
   stop(): void {
     this.#cancel();
-    this.#link?.close();
-    this.#link = this.member = null;
+    for (const link of this.#links) link.close();
+    [this.#links, this.member] = [[], null];
   }
 
   /** Lost without a session. */
   send(frame: AgentFrame): void {
-    if (this.member !== null) this.#link?.send(JSON.stringify(frame));
+    if (this.member !== null) this.#links[0]?.send(JSON.stringify(frame));
   }
 
   /** Ends the session, and dials another member. */
-  drop(why: string): void {
-    if (this.#link === null) return;
+  drop(why: string, retryMs = 0): void {
+    if (this.#links.length === 0) return;
     // The first rounds tell the story; after them only a new cause is worth a line.
     if (this.#rounds < 2 || (this.#rounds % 32 === 0 && why !== this.fault))
       this.#p.log.warn("no-session", { member: this.#address, why });
     this.stop();
     this.fault = why;
     this.#tried.add(this.#address);
-    this.#after(this.#p.random() * Math.min(pauseMs.max, pauseMs.first * 2 ** this.#rounds), () => this.#dial());
+    // Another address may lead to another answer: a wait that was asked for begins when all have been tried.
+    const askedMs = this.#rounds > 1 ? Math.min(retryMs, retryMsMax) : 0;
+    this.#after(this.#p.random() * Math.max(askedMs, Math.min(pauseMs.max, pauseMs.first * 2 ** this.#rounds)), () =>
+      this.#dial(),
+    );
   }
 
   #dial(): void {
@@ -69,21 +79,35 @@ export class Uplink {
       this.#tried.clear();
       this.#rounds += 1;
     }
-    const left = all.filter((address) => !this.#tried.has(address));
-    this.#address = left[Math.floor(this.#p.random() * left.length)] ?? "";
     this.#beat = { n: 0, sentAt: 0 };
-    this.#expect(connectMs, "no connection");
+    this.#attempt();
+  }
+
+  /** With the lease about to end there is no time to wait for a dead address: more are dialled beside it, and the first to answer wins. */
+  #attempt(): void {
+    const left = this.#owner.addresses().filter((address) => !this.#tried.has(address));
+    const address = (this.#address = left[Math.floor(this.#p.random() * left.length)] ?? "");
+    this.#tried.add(address);
+    const leaseLeftMs = this.#leaseUntil - this.#p.clock.now();
+    if (left.length > 1 && leaseLeftMs > 0)
+      this.#after(Math.min(connectMs, Math.max(hedgeMs, leaseLeftMs - connectMs)), () => this.#attempt());
+    else this.#expect(connectMs, "no connection");
     const { level, version, boot } = this.#p;
     let clusterId = "";
-    this.#link = this.#p.dial(this.#address, this.#owner.identity(), {
+    const link = this.#p.dial(address, this.#owner.identity(), {
       onOpen: (id) => {
-        clusterId = id;
+        for (const other of this.#links) if (other !== link) other.close();
+        [clusterId, this.#address, this.#links] = [id, address, [link]];
         this.#expect(confirmMs, "no view");
-        this.#link?.send(JSON.stringify({ t: "hello", level, version, boot } satisfies AgentFrame));
+        link.send(JSON.stringify({ t: "hello", level, version, boot } satisfies AgentFrame));
       },
       onFrame: (text) => this.#receive(text, clusterId),
-      onClose: (why) => this.drop(why),
+      onClose: (why) => {
+        if (this.#links.length > 1) this.#links = this.#links.filter((other) => other !== link);
+        else this.drop(why);
+      },
     });
+    this.#links = [...this.#links, link];
   }
 
   #receive(text: string, clusterId: string): void {
@@ -92,31 +116,33 @@ export class Uplink {
     if (frame === "malformed") return this.drop("the member sent a malformed frame");
     const isOwn = clusterId === this.#owner.identity().clusterId;
     if (isOwn || frame.t === "certificate") this.#owner.onFrame(frame, clusterId);
-    if (frame.t === "refused") return this.drop(frame.hint === "" ? frame.message : `${frame.message}; ${frame.hint}`);
-    if (!isOwn || this.#link === null) return;
+    if (frame.t === "refused")
+      return this.drop(frame.hint === "" ? frame.message : `${frame.message}; ${frame.hint}`, frame.retryMs);
+    if (!isOwn || this.#links.length === 0) return;
     if (frame.t === "view" && this.member === null) {
       this.member = this.#address;
       this.#p.log.info("session", { member: this.#address, ...frame.epoch });
       this.#sendBeat();
     }
-    if (frame.t === "confirmed" && this.member !== null && frame.n === this.#beat.n) this.#confirmed(frame.lease);
+    if (frame.t === "confirmed" && this.member !== null && frame.n === this.#beat.n) this.#confirmed(frame);
   }
 
   #sendBeat(): void {
     const n = this.#beat.n + 1;
     this.#beat = { n, sentAt: this.#p.clock.now() };
     this.#expect(confirmMs, "no confirmation by the leader");
-    this.send({ t: "beat", n, telemetry: n % 2 === 1 ? this.#p.telemetry() : undefined });
+    this.send({ t: "beat", n, telemetry: n % 2 === 1 ? this.#p.telemetry() : undefined, fault: this.#owner.fault() });
   }
 
-  #confirmed(lease: boolean): void {
+  #confirmed({ lease, leaseMs, beatMs }: Frame<"confirmed">): void {
     const { n, sentAt } = this.#beat;
     this.#tried.clear();
     this.#rounds = 0;
     // Agents that came at once must not stay in step.
     const nextAt = sentAt + (n === 1 ? this.#p.random() : 1) * beatMs;
     this.#after(Math.max(0, nextAt - this.#p.clock.now()), () => this.#sendBeat());
-    this.#owner.onConfirmed(lease ? sentAt + leaseMs : 0);
+    if (lease) this.#leaseUntil = sentAt + leaseMs;
+    this.#owner.onConfirmed(this.#leaseUntil);
   }
 
   #expect(ms: number, lack: string): void {

@@ -1,5 +1,5 @@
 /** The agent's view: how frames change it, and what the agent itself reads in it. */
-import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
+import { isDeepStrictEqual } from "node:util";
 import type { Frame } from "@aether/core/agent-protocol/frames";
 import type { OwnView } from "@aether/core/agent/view";
 import type { Orders, View } from "./ports.ts";
@@ -17,18 +17,23 @@ export function nextView(before: View, frame: Frame<"view">): View {
   };
 }
 
+export const changedThings = (before: View, after: View): readonly string[] =>
+  before === after
+    ? []
+    : Object.keys(after.things).filter((thing) => !isDeepStrictEqual(before.things[thing], after.things[thing]));
+
 export const ownView = (view: View, name: string): OwnView | undefined => view.things[`agent/${name}`] as OwnView | undefined;
 
 /** The addresses that a person has named, and the members' agent ports. A member that was named by its API port counts once. */
 export function dialAddresses(named: readonly string[], { things }: View): readonly string[] {
   const members = Object.entries(things).flatMap(([thing, value]) =>
-    thing.startsWith("node/") ? [(value as { readonly address: string }).address] : [],
+    thing.startsWith("node/") ? [value as { readonly address: string; readonly agentAddresses: readonly string[] }] : [],
   );
-  return [...new Set([...named.filter((address) => !members.includes(address)), ...members.map(agentAddressOf)])];
+  const others = named.filter((one) => members.every(({ address }) => address !== one));
+  return [...new Set([...others, ...members.flatMap(({ agentAddresses }) => agentAddresses)])];
 }
 
 export function ordersOf(view: View, name: string, leaseUntil: number): Orders {
-  const duty = ownView(view, name)?.duty;
   const generation = view.things["generation/current"] as { readonly settled: boolean } | undefined;
-  return { view, carries: duty === "on-duty" || duty === "joining", settled: generation?.settled === true, leaseUntil };
+  return { view, carries: ownView(view, name)?.carries === true, settled: generation?.settled === true, leaseUntil };
 }

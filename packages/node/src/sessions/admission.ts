@@ -12,6 +12,9 @@ import { refuse, send, type Refusal } from "./session.ts";
 
 export const noGeneration: Refusal = { reason: "not_ready", message: "the cluster is not ready for agents yet", hint: "" };
 
+/** For refusals that only a person can mend. */
+const retryMs = 60_000;
+
 export async function join(p: SessionPorts, link: Link, frame: Frame<"join">, address: string): Promise<void> {
   if (!nodeName.pattern.test(frame.name))
     return refuse(link, { reason: "invalid", message: `a node's name has ${nodeName.expected}`, hint: "" });
@@ -51,9 +54,9 @@ export async function join(p: SessionPorts, link: Link, frame: Frame<"join">, ad
 export function rowRefusal(world: World, { name, digest }: AgentCertificate): Refusal | null {
   const row = world.get(agents, name)?.row;
   const hint = "to use this box again, join it with a new token";
-  if (row === undefined) return { reason: "not_found", message: `the cluster has no node ${name}`, hint };
-  if (row.revoked || row.key !== digest) return { reason: "revoked", message: `node ${name} was revoked`, hint };
-  return row.left ? { reason: "left", message: `node ${name} has left the cluster`, hint } : null;
+  if (row === undefined) return { reason: "not_found", message: `the cluster has no node ${name}`, hint, retryMs };
+  if (row.revoked || row.key !== digest) return { reason: "revoked", message: `node ${name} was revoked`, hint, retryMs };
+  return row.left ? { reason: "left", message: `node ${name} has left the cluster`, hint, retryMs } : null;
 }
 
 export function levelRefusal({ level }: Frame<"hello">): Refusal | null {
@@ -62,6 +65,7 @@ export function levelRefusal({ level }: Frame<"hello">): Refusal | null {
     reason: "feature_level",
     message: `this agent reads level ${level}, and ${agentLevelOldest} is needed`,
     hint: "upgrade the agent",
+    retryMs,
   };
 }
 
@@ -75,7 +79,7 @@ export async function renew(p: SessionPorts, link: Link, old: AgentCertificate):
   const certificate = await authority.certify(old.name, old.publicKey);
   const current = currentGeneration(p.store.world);
   if (old.clusterId === p.clusterId || current === undefined)
-    return send(link, { t: "certificate", certificate, succession: undefined });
+    return send(link, { t: "certificate", certificate, ca: authority.ca });
   const stated = { clusterId: p.clusterId, generation: current.generation, origins: current.origins };
   send(link, {
     t: "certificate",

@@ -103,7 +103,7 @@ describe("a view", () => {
     await pass(16_000);
     expect([box.jobs, box.hasLease]).toEqual([{}, false]);
     box.diskFull = false;
-    await pass(1_000);
+    await pass(7_000);
     expect([box.jobs, box.hasLease]).toEqual([{ "job/web": "v1" }, true]);
   });
 });
@@ -174,6 +174,32 @@ describe("receipts", () => {
     box.running = running;
     await pass(130_000);
     expect(stateOf("web")).toBe("running");
+  });
+
+  it("of a state that changes without end take no more than the agent's share of the log", async () => {
+    let count = 0;
+    box.restart({ work: { obey: () => undefined, observe: () => ({ running: [], states: { "job/web": `${count++}` } }) } });
+    await pass(30_000);
+    expect([lab.eventsOf("web").length, box.hasLease]).toEqual([expect.closeTo(550, -2), true]);
+  });
+
+  it("are sent again for a thing that was elsewhere while the agent was cut off", async () => {
+    say("running");
+    await pass(10);
+    box.plugged = false;
+    await place("web", "other", "second placement");
+    lab.submit({ type: "ReportJob", id: "web", stamp: stamp(), state: "failed" });
+    await place("web", "box", "third placement");
+    await pass(11_000);
+    box.plugged = true;
+    await pass(15_000);
+    expect(stateOf("web")).toBe("running");
+  });
+
+  it("of its own count also with a stray of an overlong name", async () => {
+    box.running = ["x".repeat(999)];
+    await pass(6_000);
+    expect(box.row?.report?.state.running).toBe(1);
   });
 
   it("win over a late one of the boot before", async () => {
@@ -254,6 +280,13 @@ describe("a certificate", () => {
     expect(box.certificate.until).toBeGreaterThan(lab.wall());
   });
 
+  it("brings the authorities to trust from then on", async () => {
+    box.tamper = (frame) => (frame.t === "certificate" ? { ...frame, ca: "the old and the new CA" } : frame);
+    lab.wallAheadMs += 5 * dayMs;
+    await pass(6_000);
+    expect(box.identity.ca).toBe("the old and the new CA");
+  });
+
   it("that has expired gets a new one and nothing else; not for another key, and not when revoked", async () => {
     lab.wallAheadMs += 400 * dayMs;
     expect(kinds((await impersonate()).frames)).toEqual(["certificate", "renewed"]);
@@ -276,6 +309,17 @@ describe("after a recovery", () => {
     away.plugged = true;
     await pass(30_000);
     expect([box.agent.orders.settled, away.row?.report?.state.strays]).toEqual([true, ["job/forgotten"]]);
+  });
+
+  it("an agent has not reported while one of its receipts is refused", async () => {
+    await place("web", "box");
+    box.states = { "job/web": 7 as unknown as string };
+    lab.recover(next);
+    await pass(20_000);
+    expect([box.identity.clusterId, isSettled(lab.leader.world)]).toEqual([next, false]);
+    box.states = { "job/web": "running" };
+    await pass(6_000);
+    expect(isSettled(lab.leader.world)).toBe(true);
   });
 
   it("an operator can give up on the rest", async () => {
@@ -327,6 +371,12 @@ describe("a question", () => {
       { name: "box", body: [7, 250] },
       { name: "old", fault: "version 0.0.0 does not know the question bid" },
     ]);
+  });
+
+  it("gets a fault in place of a body that is nested too deeply", async () => {
+    await (await impersonate()).say(`{"t":"beat","n":1,"telemetry":${"[".repeat(7_000)}${"]".repeat(7_000)}}`);
+    const [reply] = await lab.members[0].hub.questions.ask({ names: ["box"], topic: "telemetry", withinMs: 0 });
+    expect(reply).toEqual({ name: "box", ageMs: 0, fault: "its answer is not JSON of at most 32 levels" });
   });
 
   it("about telemetry is answered from memory, with its age", async () => {

@@ -1,15 +1,14 @@
 /** A member's agents: it serves them from its own applied world. The rules are in docs/internals/agents.md. */
-import { agentLevel } from "@aether/core/agent-protocol/endpoint";
 import { parseAgentFrame, smallFrameBytesMax, type AgentFrame, type Frame, type Link } from "@aether/core/agent-protocol/frames";
-import { lostMs, relayMs } from "@aether/core/agent-protocol/times";
-import { LeaveAgent } from "@aether/core/agent/commands";
+import { beatMs, leaseMs, lostMs, relayMs } from "@aether/core/agent-protocol/times";
 import { agents } from "@aether/core/agent/state";
+import { theCluster } from "@aether/core/cluster/state";
 import { currentGeneration, generationId, generations } from "@aether/core/generation/state";
 import type { Epoch } from "@aether/core/kernel/view";
 import { isOutdated, join, levelRefusal, noGeneration, renew, rowRefusal } from "./admission.ts";
 import { certificateDays, deadlineMs, type AgentCertificate, type SessionPorts } from "./ports.ts";
 import { Questions } from "./questions.ts";
-import { isPlausible, record } from "./receipts.ts";
+import { isPlausible, Recorder } from "./receipts.ts";
 import { Relay } from "./relay.ts";
 import { refuse, send, type Refusal, type Session } from "./session.ts";
 import { Views } from "./views.ts";
@@ -47,6 +46,7 @@ export class Hub {
   readonly #sessions = new Map<string, Session>();
   readonly #views: Views;
   readonly #relay: Relay;
+  readonly #recorder: Recorder;
   readonly #unsubscribe: () => void;
   #cancelTick: () => void;
   #tick = 0;
@@ -57,6 +57,7 @@ export class Hub {
   constructor(p: SessionPorts) {
     this.#p = p;
     this.#views = new Views(p.store.world, p.registry.nouns, this.#sessions);
+    this.#recorder = new Recorder(p, this.#views, this.#sessions);
     this.#relay = new Relay(p, (session, n, granted) => this.#confirm(session, n, granted));
     this.questions = new Questions(p.timers, this.#sessions);
     this.#unsubscribe = p.store.onApplied((changed, applied) => this.#applied(changed, applied));
@@ -111,7 +112,8 @@ export class Hub {
     if (typeof barrier !== "number") return refuse(link, { ...barrier, hint: "" });
     if (!this.#connections.has(connection)) return;
     const refusal = rowRefusal(p.store.world, certificate) ?? levelRefusal(hello);
-    if (refusal?.reason === "revoked") p.onRefused("connect: revoked", `agent:${certificate.name}`, address);
+    if (refusal !== null && refusal.reason !== "left")
+      p.onRefused(`connect: ${refusal.reason}`, `agent:${certificate.name}`, address);
     if (refusal !== null) return refuse(link, refusal);
     if (!this.#followCluster()) return refuse(link, noGeneration);
     if (isOutdated(p, certificate)) {
@@ -127,12 +129,14 @@ export class Hub {
       link,
       certificate,
       boot: hello.boot,
-      level: Math.min(hello.level, agentLevel),
+      level: Math.min(hello.level, theCluster(p.store.world)?.row.featureLevel ?? 0),
       sent: new Map(),
       renewAt: until - thirdOfLifeMs,
-      leaseFrom: Infinity,
+      holdsName: false,
+      fault: undefined,
       telemetry: null,
       recording: false,
+      leaving: false,
     };
     connection.session = session;
     this.#sessions.set(name, session);
@@ -141,10 +145,11 @@ export class Hub {
   }
 
   #serve(session: Session, frame: AgentFrame): void {
-    const { name, link } = session;
+    const { link } = session;
     switch (frame.t) {
       case "beat":
         if (frame.telemetry !== undefined) session.telemetry = { sample: frame.telemetry, at: this.#p.timers.now() };
+        session.fault = frame.fault;
         return this.#relay.heard(session, frame.n);
       case "receipts":
         if (session.recording || !isPlausible(frame, session, this.#epoch))
@@ -153,10 +158,7 @@ export class Hub {
       case "answer":
         return this.questions.answered(session, frame);
       case "leave":
-        return this.#guard(
-          link,
-          this.#p.gateway.settle({ command: LeaveAgent.of(name, {}), actor: { name, role: "agent" }, request: null }, deadlineMs),
-        );
+        return this.#guard(link, this.#recorder.leave(session));
       default:
         return refuse(link, violation(`${frame.t} in the middle of a session`));
     }
@@ -164,7 +166,7 @@ export class Hub {
 
   async #record(session: Session, frame: Frame<"receipts">): Promise<void> {
     session.recording = true;
-    const things = await record(this.#p, this.#views, session, frame);
+    const things = await this.#recorder.record(session, frame);
     session.recording = false;
     // A receipt of another boot may have got there first: only a higher epoch beats it.
     if (things.length < Object.keys(frame.states).length) this.#views.sendEpoch(session, this.#epoch);
@@ -173,7 +175,7 @@ export class Hub {
 
   #confirm(session: Session, n: number, granted: boolean): void {
     const now = this.#p.clock.now();
-    send(session.link, { t: "confirmed", n, lease: granted && now >= session.leaseFrom });
+    send(session.link, { t: "confirmed", n, lease: granted && session.holdsName, leaseMs, beatMs });
     if (now < session.renewAt) return;
     session.renewAt = now + renewAgainMs;
     renew(this.#p, session.link, session.certificate).then(
@@ -214,7 +216,7 @@ export class Hub {
     const refusal = rowRefusal(world, session.certificate);
     if (refusal !== null) refuse(session.link, refusal);
     const row = world.get(agents, session.name)?.row;
-    session.leaseFrom = row?.report?.stamp.boot === session.boot ? row.leaseFrom : Infinity;
+    session.holdsName = row?.report?.stamp.boot === session.boot && row.handover === null;
     return refusal === null;
   }
 
@@ -222,6 +224,7 @@ export class Hub {
   #onTick(): void {
     this.#cancelTick = this.#p.timers.after(relayMs, () => this.#onTick());
     this.#tick += 1;
+    this.#recorder.prune();
     for (const { link, session, tick } of this.#connections) {
       if (this.#tick - tick > (session === "silent" ? firstFrameTicks : silentTicks)) link.close();
     }

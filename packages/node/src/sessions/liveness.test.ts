@@ -1,6 +1,6 @@
 /** Heartbeats, contact and leases, between the real agent, hub and leader. */
 import { leaseMs, leaseWaitMs, stopMs } from "@aether/core/agent-protocol/times";
-import { RevokeAgent } from "@aether/core/agent/commands";
+import { DrainAgent, RevokeAgent, ShutDownAgent } from "@aether/core/agent/commands";
 import { beforeEach, describe, expect, it } from "vitest";
 import { PlaceJob } from "./testing/job-noun.ts";
 import { joinBox, LabBox } from "./testing/lab-box.ts";
@@ -65,6 +65,15 @@ describe("silence", () => {
     box.plugged = true;
     expect(await timeUntil(() => box.hasLease)).toBeLessThan(20_000);
     expect(lab.eventsOf("box").slice(2)).toEqual(["AgentAdmitted", "AgentSuspected", "AgentLost", "AgentReturned"]);
+  });
+
+  it("begins when an agent cannot store its view, while its session goes on", async () => {
+    box.diskFull = true;
+    lab.submit(PlaceJob.of("web", { node: "box", text: "v1", needs: 3 }));
+    expect([await secondsUntil("lost"), box.agent.session.fault]).toEqual([expect.toSatisfy(between(30, 37)), ""]);
+    box.diskFull = false;
+    expect(await timeUntil(() => box.hasLease)).toBeLessThan(15_000);
+    expect(box.row?.contact).toBe("reachable");
   });
 
   it("counts later when the agent's member fell silent", async () => {
@@ -146,8 +155,39 @@ describe("a lease", () => {
     copy.start({ boot: "copy" });
     await timeUntil(() => box.row?.report?.stamp.boot === "copy");
     lab.wallAheadMs += 60_000;
+    lab.depose();
+    lab.elect();
     expect(await timeUntil(() => copy.hasLease)).toBeLessThan(40_000);
     expect(lab.clock.now()).toBeGreaterThan(box.agent.orders.leaseUntil + stopMs);
+  });
+
+  it("outlasts a silent member and two addresses at which nobody answers", async () => {
+    box.identity = { ...box.identity, addresses: [lab.members[0].address, "dead:1", "dead:2"] };
+    box.restart({ random: () => 0 });
+    await timeUntil(() => box.hasLease);
+    lab.members[0].state = "cut";
+    expect(await timeUntil(() => !box.hasLease, 40_000)).toBe(Infinity);
+  });
+
+  it("is not lost when cluster time is set back after a boot", async () => {
+    box.restart({ boot: "second" });
+    await timeUntil(() => box.hasLease);
+    lab.wallAheadMs -= 3_600_000;
+    expect(await timeUntil(() => !box.hasLease, 40_000)).toBe(Infinity);
+  });
+
+  it("of the boot before has ended when another boot completes a drain", async () => {
+    box.plugged = false;
+    lab.submit(DrainAgent.of("box", {}));
+    new LabBox(lab, box.identity).start({ boot: "copy" });
+    expect(await timeUntil(() => box.row?.duty === "decommissioned")).toSatisfy(between(leaseWaitMs, 30_000));
+  });
+
+  it("of an agent that was thrown out is waited for, too", async () => {
+    box.plugged = false;
+    lab.submit(ShutDownAgent.of("box", { force: true, reason: "silent" }));
+    expect(await secondsUntil("lost")).toBeLessThan(32);
+    expect(box.row).toMatchObject({ left: true, vacated: false });
   });
 
   it("of a revoked box runs out before the next holder of its name gets one", async () => {

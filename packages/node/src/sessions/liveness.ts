@@ -1,7 +1,7 @@
 /** The leader's side of heartbeats: it confirms them, renews leases, and turns silence into events. */
 import { beatMs, confirmMs, leaseWaitMs, lostMs, relayMs, suspectedMs } from "@aether/core/agent-protocol/times";
-import { contactsMax, RecordAgentContact } from "@aether/core/agent/commands";
-import { agents, type AgentRow } from "@aether/core/agent/state";
+import { CompleteHandover, contactsMax, RecordAgentContact } from "@aether/core/agent/commands";
+import { agents, isJudged, type AgentRow } from "@aether/core/agent/state";
 import type { Command } from "@aether/core/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
 import type { Contact } from "@aether/core/node/transitions";
@@ -61,10 +61,6 @@ interface RelayRecord {
 interface HeardRecord {
   readonly at: number;
   readonly relay: RelayRecord | null;
-  /** The row's, at that time. It changes when the name goes to another boot or key. */
-  readonly leaseFrom: number;
-  /** The same wait on the monotonic clock: cluster time may be set ahead. */
-  readonly waitsUntil: number;
 }
 
 /** What one leadership knows. All times are monotonic. */
@@ -77,6 +73,8 @@ class Term {
   /** Judged lost, which their rows do not say yet. They get no lease. */
   readonly #losing = new Set<string>();
   readonly #returned = new Set<string>();
+  /** Names that changed hands, with the time at which this leader saw it, oldest first. No later confirmation renews the old lease. */
+  readonly #handovers = new Map<string, { readonly since: number; readonly at: number }>();
   #countsFrom = 0;
   #judgedAt: number | null = null;
 
@@ -94,16 +92,13 @@ class Term {
     relay.agents = Math.max(0.9 * relay.agents, (names.length * beatMs) / relayMs);
     relay.at = now;
     const withheld = names.filter((name) => {
-      const [row, before] = [this.#rowOf(name), this.#heard.get(name)];
-      if (row === undefined) return true;
-      const { contact, leaseFrom } = row;
-      const hasChangedHands = before !== undefined && before.leaseFrom !== leaseFrom;
-      const waitsUntil = hasChangedHands ? before.at + leaseWaitMs : (before?.waitsUntil ?? 0);
+      const contact = this.#rowOf(name)?.contact;
+      if (contact === undefined) return true;
       this.#heard.delete(name);
-      this.#heard.set(name, { at: now, relay, leaseFrom, waitsUntil });
+      this.#heard.set(name, { at: now, relay });
       const isLost = contact === "lost" || this.#losing.has(name);
       if (isLost || contact !== "reachable") this.#returned.add(name);
-      return isLost || now < waitsUntil;
+      return isLost;
     });
     if (this.#returned.size > 0) this.#context.wake();
     return { index: this.#p.store.applied, withheld };
@@ -120,8 +115,9 @@ class Term {
     for (const name of returned) this.#returned.delete(name);
     for (const [name, { at }] of this.#relays) if (now - at > relaySilentMs) this.#relays.delete(name);
     this.#judgedAt = this.#heard.size > 0 ? now : null;
-    if (this.#heard.size > 0) this.#context.wakeIn(relayMs);
+    if (this.#heard.size + this.#handovers.size > 0) this.#context.wakeIn(relayMs);
     return [
+      ...this.#handedOver(now),
       ...this.#commands("reachable", returned),
       ...this.#commands("suspected", suspected),
       ...this.#commands("lost", [...this.#losing]),
@@ -139,9 +135,20 @@ class Term {
       ? [...this.#context.world.all(agents)].map(({ id }) => id).toSorted()
       : changedIds(wakeup, agents.name);
     for (const name of names) {
-      const row = this.#heard.has(name) ? undefined : this.#rowOf(name);
-      if (row === undefined || row.contact === "lost") continue;
-      this.#heard.set(name, { at: now, relay: null, leaseFrom: row.leaseFrom, waitsUntil: 0 });
+      const row = this.#rowOf(name);
+      if (row === undefined) continue;
+      if (row.contact !== "lost" && !this.#heard.has(name)) this.#heard.set(name, { at: now, relay: null });
+      if (row.handover === this.#handovers.get(name)?.since) continue;
+      this.#handovers.delete(name);
+      if (row.handover !== null) this.#handovers.set(name, { since: row.handover, at: now });
+    }
+  }
+
+  *#handedOver(now: number): Iterable<Command> {
+    for (const [name, { since, at }] of this.#handovers) {
+      if (now - at < leaseWaitMs) return;
+      if (this.#rowOf(name)?.handover === since) yield CompleteHandover.of(name, { since });
+      else this.#handovers.delete(name);
     }
   }
 
@@ -160,10 +167,10 @@ class Term {
     return suspected;
   }
 
-  /** Undefined for one that nobody listens for. A revoked agent is judged: `lost` says that its lease is over. */
+  /** Undefined for one that nobody listens for. */
   #rowOf(name: string): AgentRow | undefined {
     const row = this.#context.world.get(agents, name)?.row;
-    return row === undefined || row.key === null || row.left ? undefined : row;
+    return row !== undefined && isJudged(row) ? row : undefined;
   }
 
   *#commands(contact: Exclude<Contact, "unknown">, all: readonly string[]): Iterable<Command> {

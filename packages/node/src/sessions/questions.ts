@@ -1,5 +1,6 @@
 /** Asks a member's own agents, and returns the answers that come in time. */
 import type { Frame } from "@aether/core/agent-protocol/frames";
+import { jsonFault } from "@aether/core/kernel/json";
 import type { Clock } from "@aether/raft/types";
 import { send, type Session } from "./session.ts";
 
@@ -26,6 +27,12 @@ interface Open {
 
 const openMax = 1_000;
 
+/** One body that cannot be written as JSON again would take all other replies with it. */
+function passable(body: unknown): Pick<Reply, "body" | "fault"> {
+  const expected = jsonFault(body, Infinity, 32);
+  return expected === null ? { body } : { fault: `its answer is not ${expected}` };
+}
+
 export class Questions {
   readonly #timers: Clock;
   readonly #sessions: ReadonlyMap<string, Session>;
@@ -43,7 +50,7 @@ export class Questions {
     const now = this.#timers.now();
     if (topic === "telemetry")
       return asked.flatMap(({ name, telemetry }) =>
-        telemetry === null ? [] : [{ name, body: telemetry.sample, ageMs: Math.round(now - telemetry.at) }],
+        telemetry === null ? [] : [{ name, ...passable(telemetry.sample), ageMs: Math.round(now - telemetry.at) }],
       );
     if (asked.length === 0 || this.#open.size >= openMax)
       return asked.map(({ name }) => ({ name, fault: "its member has too many open questions" }));
@@ -65,7 +72,7 @@ export class Questions {
     const open = this.#open.get(id);
     if (open?.waiting.delete(session) !== true) return;
     // It travels on as JSON, which has no `undefined`.
-    open.replies.push({ name: session.name, ...(fault === undefined ? { body: body ?? null } : { fault }) });
+    open.replies.push({ name: session.name, ...(fault === undefined ? passable(body ?? null) : { fault }) });
     if (open.waiting.size === 0) open.finish();
   }
 

@@ -1,6 +1,7 @@
-/** Turns an agent's receipts into commands, with the agent as their actor. */
+/** Turns an agent's receipts into commands, with the agent as their actor, and no faster than the log can bear. */
 import { receiptsMax, type Frame } from "@aether/core/agent-protocol/frames";
-import type { Rejection } from "@aether/core/kernel/command";
+import { LeaveAgent } from "@aether/core/agent/commands";
+import type { Command } from "@aether/core/kernel/command";
 import type { Epoch } from "@aether/core/kernel/view";
 import { deadlineMs, type SessionPorts } from "./ports.ts";
 import type { Session } from "./session.ts";
@@ -13,23 +14,72 @@ export const isPlausible = ({ stamp, states }: Frame<"receipts">, session: Sessi
   stamp.epoch.index <= now.index &&
   Object.keys(states).length <= receiptsMax;
 
-/** Resolves with the things whose states are in the log now. */
-export async function record(
-  p: SessionPorts,
-  views: Views,
-  session: Session,
-  frame: Frame<"receipts">,
-): Promise<readonly string[]> {
-  const { epoch, boot, sequence } = frame.stamp;
-  const stamp = { epoch: { generation: epoch.generation, index: epoch.index }, boot, sequence };
-  const actor = { name: session.name, role: "agent" } as const;
-  const recorded = Object.entries(frame.states).map(async ([thing, state]) => {
-    const type = session.sent.has(thing) ? views.nounOf(thing)?.view.receipt : undefined;
-    const command = p.registry.command(type ?? "")?.parse({ type, id: thing.slice(thing.indexOf("/") + 1), stamp, state });
-    if (command === undefined) return [];
-    if ("type" in command) return (await p.gateway.settle({ command, actor, request: null }, deadlineMs)).ok ? [thing] : [];
-    p.log.warn("receipt-invalid", { agent: session.name, thing, message: (command satisfies Rejection).message });
-    return [];
-  });
-  return (await Promise.all(recorded)).flat();
+/** An agent's share of the log. It sends only newest states, so waiting loses nothing. */
+const bytesPerMs = 2;
+const burstMs = (512 * 1024) / bytesPerMs;
+/** What an entry costs besides its state. */
+const entryBytes = 1_024;
+/** Of all agents of a member, so that clients keep room at the leader. */
+const inFlightMax = 256;
+
+export class Recorder {
+  readonly #p: SessionPorts;
+  readonly #views: Views;
+  readonly #sessions: ReadonlyMap<string, Session>;
+  /** By name, so that a new session starts no new budget: when all that it has sent is paid for. */
+  readonly #paidAt = new Map<string, number>();
+  readonly #waiting = new Set<() => void>();
+  #inFlight = 0;
+
+  constructor(p: SessionPorts, views: Views, sessions: ReadonlyMap<string, Session>) {
+    this.#p = p;
+    this.#views = views;
+    this.#sessions = sessions;
+  }
+
+  /** Resolves with the things whose states are in the log now. */
+  async record(session: Session, frame: Frame<"receipts">): Promise<readonly string[]> {
+    const { timers, registry, log } = this.#p;
+    const waitMs = (this.#paidAt.get(session.name) ?? -Infinity) - burstMs - timers.now();
+    // The frame is not kept meanwhile: the agent sends the newest states again.
+    if (waitMs > 0) return new Promise((resolve) => timers.after(Math.min(waitMs, deadlineMs), () => resolve([])));
+    const states = Object.entries(frame.states);
+    const bytes = JSON.stringify(frame.states).length + states.length * entryBytes;
+    this.#paidAt.set(session.name, Math.max(timers.now(), this.#paidAt.get(session.name) ?? 0) + bytes / bytesPerMs);
+    const { epoch, boot, sequence } = frame.stamp;
+    const stamp = { epoch: { generation: epoch.generation, index: epoch.index }, boot, sequence };
+    const recorded = states.map(async ([thing, state]) => {
+      const type = session.sent.has(thing) ? this.#views.nounOf(thing)?.view.receipt : undefined;
+      const command = registry.command(type ?? "")?.parse({ type, id: thing.slice(thing.indexOf("/") + 1), stamp, state });
+      if (command === undefined) return [];
+      if ("type" in command) return (await this.#submit(session, command)) ? [thing] : [];
+      log.warn("receipt-invalid", { agent: session.name, thing, message: command.message });
+      return [];
+    });
+    return (await Promise.all(recorded)).flat();
+  }
+
+  async leave(session: Session): Promise<void> {
+    if (session.leaving) return;
+    session.leaving = true;
+    session.leaving = await this.#submit(session, LeaveAgent.of(session.name, {}));
+  }
+
+  prune(): void {
+    const now = this.#p.timers.now();
+    for (const [name, at] of this.#paidAt) if (at <= now) this.#paidAt.delete(name);
+  }
+
+  async #submit(session: Session, command: Command): Promise<boolean> {
+    if (this.#inFlight < inFlightMax) this.#inFlight += 1;
+    else await new Promise<void>((resume) => this.#waiting.add(resume));
+    try {
+      const submission = { command, actor: { name: session.name, role: "agent" }, request: null } as const;
+      return this.#sessions.get(session.name) === session && (await this.#p.gateway.settle(submission, deadlineMs)).ok;
+    } finally {
+      const [next] = this.#waiting;
+      if (next !== undefined && this.#waiting.delete(next)) next();
+      else this.#inFlight -= 1;
+    }
+  }
 }

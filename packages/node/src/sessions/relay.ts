@@ -36,9 +36,13 @@ export class Relay {
 
   async tell(): Promise<void> {
     const beats = [...this.#beats];
-    const confirmation = await this.#tellLeader({ relay: this.#name, names: beats.map(([{ name }]) => name) });
+    const unfit = new Set(beats.flatMap(([{ name, fault }]) => (fault === undefined ? [] : [name])));
+    const names = beats.map(([{ name }]) => name).filter((name) => !unfit.has(name));
+    const confirmation = await this.#tellLeader({ relay: this.#name, names });
     if (confirmation === null) return;
-    this.#rounds = [...this.#rounds, { ...confirmation, beats }].slice(-roundsMax);
+    this.#rounds = [...this.#rounds, { index: confirmation.index, withheld: [...confirmation.withheld, ...unfit], beats }].slice(
+      -roundsMax,
+    );
     this.viewed(this.#viewed);
   }
 

@@ -13,17 +13,21 @@ export interface Session {
   readonly level: number;
   /** Each thing of its view as it was sent: JSON, or the level that it needs. */
   readonly sent: Map<string, string | number>;
-  /** Cluster times: when it gets a new certificate, and from when a lease. */
+  /** Cluster time at which it gets a new certificate. */
   renewAt: number;
-  leaseFrom: number;
+  /** Whether the row gives the lease to this boot. */
+  holdsName: boolean;
+  /** Why the agent cannot follow its view. Its heartbeats do not count then. */
+  fault: string | undefined;
   telemetry: { readonly sample: unknown; readonly at: number } | null;
-  /** Whether receipts of it are being recorded. */
+  /** Whether its receipts, or its wish to leave, are on their way into the log. */
   recording: boolean;
+  leaving: boolean;
 }
 
 export const send = (link: Link, frame: MemberFrame): void => link.send(JSON.stringify(frame));
 
-export function refuse(link: Link, { reason, message, hint }: Refusal): void {
-  send(link, { t: "refused", reason, message, hint });
+export function refuse(link: Link, { reason, message, hint, retryMs }: Refusal): void {
+  send(link, { t: "refused", reason, message, hint, retryMs });
   link.close();
 }

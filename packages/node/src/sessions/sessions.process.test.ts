@@ -95,6 +95,14 @@ it("an agent does not speak to a server of another CA", async () => {
   expect(agent.orders.view.things).toEqual({});
 });
 
+it("an agent that trusts two authorities speaks to a server of the second", async () => {
+  const agent = (await joined("trusting")).start({
+    ca: (await deriveCa("another secret", "test")).certificate + h.ca.certificate,
+  });
+  await until("a session", () => agent.session.member !== null);
+  expect(agent.orders.carries).toBe(true);
+});
+
 it("an agent reads nothing over the API, and a revocation ends its session", async () => {
   const { key, identity, start } = await joined("stolen");
   const onEnd = vi.fn<AgentPorts["onEnd"]>();

@@ -1,5 +1,5 @@
 /** What each agent should see at each index: a scan of the committed rows, without the product's indexes and renderers. */
-import { agentLevel } from "@aether/core/agent-protocol/endpoint";
+import { agentAddressOf, agentLevel } from "@aether/core/agent-protocol/endpoint";
 import { agents } from "@aether/core/agent/state";
 import { generations } from "@aether/core/generation/state";
 import { canonicalJson } from "@aether/core/kernel/canonical-json";
@@ -22,11 +22,18 @@ export class ExpectedViews {
     const common: Record<string, unknown> = {};
     for (const { id, row } of world.all(generations)) common[`generation/${id}`] = { settled: row.settled };
     for (const { id, row } of world.all(members))
-      if (row.address !== null && !row.left) common[`node/${id}`] = { address: row.address };
+      if (row.address !== null && !row.left)
+        common[`node/${id}`] = { address: row.address, agentAddresses: [agentAddressOf(row.address)] };
     const allJobs = [...world.all(jobs)];
     for (const { id: name, row: own } of world.all(agents)) {
       const things = { ...common };
-      things[`agent/${name}`] = { ...own.profile, duty: own.duty, since: own.since.index, boot: own.report?.stamp.boot ?? null };
+      things[`agent/${name}`] = {
+        ...own.profile,
+        duty: own.duty,
+        carries: ["joining", "on-duty"].includes(own.duty),
+        since: own.since.index,
+        boot: own.report?.stamp.boot ?? null,
+      };
       for (const { id, row } of allJobs) if (row.node === name) things[`job/${id}`] = row.needs > agentLevel ? refusal : row.text;
       const [changes, text] = [this.#changes.get(name) ?? [], lineOf(things)];
       if (changes.at(-1)?.text !== text) this.#changes.set(name, [...changes, { index, text }]);

@@ -11,6 +11,7 @@ export const samples = [
   events.AgentJoined.of("a1", { key, token: "9c".repeat(6), profile, address: "192.0.2.7" }),
   events.AgentRestored.of("a1", { key, profile, duty: "drained", reason: "new disk", revoked: false }),
   events.AgentReported.of("a1", { stamp, state }),
+  events.AgentHandedOver.of("a1", {}),
   events.AgentAdmitted.of("a1", {}),
   events.AgentLabelled.of("a1", { profile }),
   events.AgentDrainStarted.of("a1", { reason: "new disk" }),

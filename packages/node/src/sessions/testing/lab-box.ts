@@ -118,7 +118,7 @@ export class LabBox {
     const back: Link = { send: (text) => carry(() => receive(text)), close: () => carry(() => open && events.onClose("closed")) };
     const member = this.#lab.members.find((one) => one.address === address);
     const accepted = member?.hub.accept(back, JSON.parse(identity.certificate) as AgentCertificate, "192.0.2.7");
-    carry(() => open && events.onOpen(this.#lab.clusterId));
+    carry(() => open && member !== undefined && events.onOpen(this.#lab.clusterId));
     return {
       send: (text) => carry(() => accepted?.onFrame(text)),
       close: () => {
