@@ -53,7 +53,7 @@ export const dueOf = ({ duty, since, left }: AgentRow): number | null =>
 export const isJudged = ({ key, vacated }: AgentRow): boolean => key !== null && !vacated;
 
 /** The generation in which it has said all that runs on it, or 0. */
-export const reportedIn = ({ report }: AgentRow): number =>
+export const reportedIn = ({ report }: Pick<AgentRow, "report">): number =>
   report === null || report.state.partial ? 0 : report.stamp.epoch.generation;
 
 const ifActive = (key: (row: AgentRow) => string) => (row: AgentRow) => (standingOf(row) === "active" ? [key(row)] : []);

@@ -100,6 +100,6 @@ function showAgent({
   report,
 }: AgentRow): typeof AgentAnswer.Type {
   const { version = null, level = null, running = null, strays = [], refused = [] } = report?.state ?? {};
-  const reported = { version, level, generation: reportedIn(row) || null, running, strays, refused };
+  const reported = { version, level, generation: reportedIn({ report }) || null, running, strays, refused };
   return { address, duty, contact, left, reason, ...profile, revoked, managed, joined: key !== null, token, ...reported };
 }
