@@ -1,6 +1,9 @@
 /** Heartbeats, contact and leases, between the real agent, hub and leader. */
 import { leaseMs, leaseWaitMs, stopMs } from "@aether/core/agent-protocol/times";
 import { DrainAgent, RevokeAgent, ShutDownAgent } from "@aether/core/agent/commands";
+import { AgentRestored } from "@aether/core/agent/events";
+import { agents } from "@aether/core/agent/state";
+import { defaultProfile } from "@aether/core/agent-token/profile";
 import { beforeEach, describe, expect, it } from "vitest";
 import { PlaceJob } from "./testing/job-noun.ts";
 import { joinBox, LabBox } from "./testing/lab-box.ts";
@@ -74,6 +77,15 @@ describe("silence", () => {
     box.diskFull = false;
     expect(await timeUntil(() => box.hasLease)).toBeLessThan(15_000);
     expect(box.row?.contact).toBe("reachable");
+  });
+
+  it("of a restored fleet counts after time to dial, and is recorded 500 at a time", async () => {
+    const desired = { key: "ab".repeat(32), profile: defaultProfile, duty: "on-duty", reason: "", revoked: false } as const;
+    lab.append(Array.from({ length: 1_200 }, (_, n) => AgentRestored.of(`r${n}`, desired)));
+    expect(await timeUntil(() => lab.leader.world.countBy(agents, "contact", "suspected") === 1_200)).toSatisfy(
+      between(18_000, 20_000),
+    );
+    expect(new Set(lab.entries.slice(-3).map(({ at }) => at)).size).toBe(3);
   });
 
   it("counts later when the agent's member fell silent", async () => {

@@ -108,10 +108,13 @@ class Term {
     const now = this.#p.timers.now();
     // A leader that stood still has heard nobody meanwhile.
     if (now - (this.#judgedAt ?? now) > confirmMs) this.#grant(now - (this.#judgedAt ?? now));
+    const known = this.#heard.size;
     this.#track(wakeup, now);
+    // A restore brings a whole fleet, which has yet to dial.
+    if (this.#heard.size - known > contactsMax) this.#grant(0);
     const suspected = this.#overdue(now);
     for (const name of this.#losing) if ((this.#rowOf(name)?.contact ?? "lost") === "lost") this.#losing.delete(name);
-    const returned = [...this.#returned].filter((name) => !this.#losing.has(name));
+    const returned = [...this.#returned].filter((name) => !this.#losing.has(name)).slice(0, contactsMax);
     for (const name of returned) this.#returned.delete(name);
     for (const [name, { at }] of this.#relays) if (now - at > relaySilentMs) this.#relays.delete(name);
     this.#judgedAt = this.#heard.size > 0 ? now : null;
@@ -156,7 +159,7 @@ class Term {
   #overdue(now: number): readonly string[] {
     const suspected: string[] = [];
     for (const [name, { at, relay }] of this.#heard) {
-      if (now - Math.max(at, this.#countsFrom) < suspectedMs) break;
+      if (now - Math.max(at, this.#countsFrom) < suspectedMs || suspected.length === contactsMax) break;
       const silentMs = now - Math.max(at, this.#countsFrom, excusedUntil(at, relay, now));
       if (silentMs >= lostMs) {
         this.#heard.delete(name);
@@ -173,11 +176,10 @@ class Term {
     return row !== undefined && isJudged(row) ? row : undefined;
   }
 
-  *#commands(contact: Exclude<Contact, "unknown">, all: readonly string[]): Iterable<Command> {
-    for (let from = 0; from < all.length; from += contactsMax) {
-      const names = all.slice(from, from + contactsMax);
-      yield RecordAgentContact.of(names[0] ?? "", { contact, names, asOf: this.#p.store.applied });
-    }
+  /** One entry a pass, so that a whole fleet falling silent does not stall the members. That entry wakes the next pass. */
+  #commands(contact: Exclude<Contact, "unknown">, all: readonly string[]): readonly Command[] {
+    const names = all.slice(0, contactsMax);
+    return names[0] === undefined ? [] : [RecordAgentContact.of(names[0], { contact, names, asOf: this.#p.store.applied })];
   }
 }
 
