@@ -19,6 +19,10 @@ it("a cluster in a cloud gets agents, gives one back, and leaves no machine behi
   const secret = readFileSync(join(root, "etc/aether/agent.env"), "utf8").trim().slice(-32);
   const { stdout: log } = await there.run("events", "-o", "json");
   expect([log.includes("AgentTokenCreated"), log.includes(secret)]).toEqual([true, false]);
+  expect(await there.run("node", "revoke", "a1")).toMatchObject({
+    code: 4,
+    stderr: expect.stringContaining("deletes its cloud machine"),
+  });
   expect(await there.json("cloud", "orphans")).toEqual({ orphans: [] });
 
   expect(await there.json("cluster", "scale", "--agents", "3")).toMatchObject({ agents: { count: 3, removed: ["a4"] } });
