@@ -23,6 +23,8 @@ What to try next:
   aether cluster start                            bring the dead member back
   aether cluster scale --nodes 5                  grow it
   aether cluster scale --agents 2                 add two nodes that do not vote
+  aether agent token create                       let another box join
+  aether node top                                 load, memory and disks
   aether node drain n2 && aether node shutdown n2
   aether audit verify                             prove the log
   aether cluster destroy                          end it and remove its data

@@ -21,6 +21,7 @@ export const tokenCommands: readonly CommandSpec[] = [
       { name: "label", kind: "text", placeholder: "KEY=VALUE", many: true, about: "a label; may be repeated" },
       ...profileFlags,
       { name: "quiet", short: "q", kind: "switch", about: "print only the token" },
+      { name: "command", kind: "switch", about: "print only the line to run on the box" },
     ],
     outputs: tableAndJson,
     load: () => import("./create.ts"),

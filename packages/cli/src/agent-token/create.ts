@@ -34,9 +34,9 @@ export const run: Run = (call, shell) => {
     const [first = "HOST:PORT"] = addresses;
     const command = `aether agent join ${first.startsWith("[") ? `'${first}'` : first} --token ${token}`;
     const words = `token ${id} allows ${counted(uses, "join")} until ${momentText(expires)} UTC. On the box:\n\n  ${command}\n`;
-    const quiet = call.switched("quiet");
-    printResult(call, shell, { id, token, expires, uses, addresses, command }, quiet ? token : words);
-    if (!quiet && call.output !== "json" && addresses.every((address) => isLoopback(parseAddress(address)?.host ?? "")))
+    const bare = call.switched("command") ? command : call.switched("quiet") ? token : null;
+    printResult(call, shell, { id, token, expires, uses, addresses, command }, bare ?? words);
+    if (bare === null && call.output !== "json" && addresses.every((address) => isLoopback(parseAddress(address)?.host ?? "")))
       shell.err("note: the members listen on loopback only, so only this computer can join\n");
     return exit.done;
   });
