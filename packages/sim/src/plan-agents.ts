@@ -3,7 +3,7 @@ import { drift } from "@aether/core/agent-protocol/times";
 import { makeStream } from "./world/stream.ts";
 
 export const agentFaultKinds = ["agentCrash", "agentPause", "agentCut", "agentDisk", "agentCopy", "oldEpoch", "revoke"] as const;
-type Off = (kind: (typeof agentFaultKinds)[number] | "partition" | "skew", value: number) => number;
+type Off = (kind: (typeof agentFaultKinds)[number] | "partition" | "skew" | "stall", value: number) => number;
 
 /** Rates are per virtual second and box. */
 export interface AgentsPlan {
@@ -12,6 +12,8 @@ export interface AgentsPlan {
   readonly calm: boolean;
   /** Of cluster time, for all boxes together. Only under a lasting leader do leases not depend on it. */
   readonly timeStepsPerS: number;
+  /** Of members' disks, for the whole cluster. */
+  readonly hangsPerS: number;
   readonly crashesPerS: number;
   readonly suspendsPerS: number;
   readonly cutsPerS: number;
@@ -42,6 +44,7 @@ export function drawAgents(seed: number, off: Off): AgentsPlan {
     copiesPerS: off("agentCopy", some(0.005)),
     removalsPerS: off("revoke", some(0.01)),
     frameFaults: off("agentCut", some(0.03)),
+    hangsPerS: off("stall", calm ? 0 : some(0.08)),
     oldEpochs: off("oldEpoch", 0.7),
   };
 }

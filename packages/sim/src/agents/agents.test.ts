@@ -11,7 +11,7 @@ const situations = [
   ["kills", "reboots", "deaths", "suspends", "cuts", "cutsIn", "cutsOut", "slowWrites", "fullWrites", "copies", "timeSteps"],
   ["lost.joined", "usedTokens", "lost.receipts", "lost.recorded", "oldEpochs", "snapshotsInSession", "spared"],
   ["AgentLost", "AgentReturned", "withheldLeases", "movedSingletons", "AgentDrained", "AgentLeft", "JobReported"],
-  ["refused.revoked", "refused.renewed"],
+  ["refused.revoked", "refused.renewed", "hangingDisks"],
 ].flat();
 
 describe("runs with agents", { timeout: 600_000 }, () => {

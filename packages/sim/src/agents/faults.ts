@@ -24,7 +24,7 @@ export function injectFaults(scene: Scene, boxes: readonly Box[], addBox: (name:
   inject("cuts", plan.cutsPerS / 2, cut("in", "out"));
   inject("cutsIn", plan.cutsPerS / 4, cut("in"));
   inject("cutsOut", plan.cutsPerS / 4, cut("out"));
-  if (scene.cluster.plan.device.stallChance > 0) scene.repeat("stalls", 0.01, () => stallCommits(scene));
+  scene.repeat("hangs", plan.hangsPerS, () => hangDisks(scene));
   scene.repeat("time steps", plan.timeStepsPerS, () => stepTime(scene));
   inject("badDisks", plan.badDisksPerS, spoilDisk);
   inject("copies", plan.copiesPerS, (_, box, draw) => {
@@ -86,14 +86,15 @@ function copy(scene: Scene, original: Box, second: Box, draw: Stream): void {
   scene.beforeEnd(draw.between(10_000, 90_000), () => destroy(second));
 }
 
-/** The next writes of all members hang, so what is decided now commits much later. */
-function stallCommits(scene: Scene): void {
-  const { cluster } = scene;
-  const stalling = { ...cluster.plan.device, stallChance: 1, stallMs: 10_000 };
-  scene.count("stalledCommits");
-  cluster.world.tell("world", "the members' disks hang");
-  cluster.deviceFaults = stalling;
-  scene.beforeEnd(500, () => cluster.deviceFaults === stalling && (cluster.deviceFaults = cluster.plan.device));
+/** Mostly of one member, which then reaches the leader and applies nothing. */
+function hangDisks(scene: Scene): void {
+  const { nodes, world } = scene.cluster;
+  const draw = scene.cluster.stream("agents/hanging disks");
+  scene.count("hangingDisks");
+  for (const node of draw.chance(0.15) ? nodes : [draw.pick(nodes)]) {
+    world.tell(node.name, "has a disk that hangs");
+    node.hangsUntil = world.now + 1_000;
+  }
 }
 
 /** Not shortly before the faults end: an election follows then, and a new leader has only cluster time to go by. */

@@ -81,6 +81,8 @@ export class SimNode {
   stateRotten = false;
   /** Until then its disk has no room. */
   fullUntil = 0;
+  /** Until then every write that begins hangs. */
+  hangsUntil = 0;
   /** Why it has no number, as the cluster records it. */
   verdict = "wiped";
   readonly #cluster: Cluster;
@@ -264,6 +266,7 @@ export class SimNode {
       ? deviceFaults
       : {
           ...deviceFaults,
+          ...(this.#cluster.world.now < this.hangsUntil ? { stallChance: 1, stallMs: 8_000 } : {}),
           times: this.#diskTimes,
           stallsUntil: this.#cluster.faultsEndAt,
           full: this.#cluster.world.now < this.fullUntil,
