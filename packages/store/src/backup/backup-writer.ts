@@ -14,7 +14,7 @@ import { BranchMoved, Repository } from "../git/repository.ts";
 import { Steps } from "../git/steps.ts";
 import { noPace, sharingPace, type Pace } from "../pace.ts";
 import type { EventStore, LogPosition, StoreTiming } from "../types.ts";
-import { checkFollows, CommitMaker, type CommitMade, type Head } from "./commit-maker.ts";
+import { checkFollows, codecVersionAt, CommitMaker, type CommitMade, type Head } from "./commit-maker.ts";
 import { Gathered, idOf, nounOf, type Thing } from "./gathered.ts";
 import { manifestOf } from "./reading.ts";
 import type { BackupMade } from "./types.ts";
@@ -193,7 +193,7 @@ export class BackupWriter {
     const { tree } = await this.repository.commit(commit);
     const manifest = await manifestOf(this.repository, tree);
     // files of another version's form are written anew, all of them
-    const written = (noun: Registry["nouns"][number]): boolean => (noun.backup?.v ?? 0) === (manifest.facets[noun.name] ?? 0);
+    const written = (noun: Registry["nouns"][number]): boolean => codecVersionAt(noun, manifest.level) === manifest.facets[noun.name];
     if (!this.options.registry.nouns.every(written)) this.gathered.lose();
     return { commit, manifest, folders: new Folders(this.repository, tree) };
   }

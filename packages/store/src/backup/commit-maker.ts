@@ -51,6 +51,10 @@ export interface CommitMade {
   readonly things: number;
 }
 
+/** Undefined for a noun that manifests of this feature level leave out: a release does not build on a backup that names an unknown noun. */
+export const codecVersionAt = ({ events, backup }: Noun, level: number): number | undefined =>
+  events.some((event) => event.level <= level) ? backup?.v : undefined;
+
 export class CommitMaker {
   readonly changes: Changes;
   /** Things of which only what was seen has changed; null when they are too many to be named. */
@@ -153,9 +157,11 @@ export class CommitMaker {
     const { index, term, at, chain } = moment;
     const counts: Record<string, number> = {};
     const facets: Record<string, number> = {};
-    for (const [name, { backup }] of this.backedUp) {
+    for (const [name, noun] of this.backedUp) {
+      const v = codecVersionAt(noun, this.level);
+      if (v === undefined) continue;
       counts[name] = all ? (this.taken.get(name) ?? 0) : (head.manifest?.counts[name] ?? 0) + this.changes.more(name);
-      facets[name] = backup?.v ?? 0;
+      facets[name] = v;
     }
     const { id, name } = cluster;
     return { format: manifestFormat, cluster: { id, name }, level: this.level, index, term, at, chain, counts, facets, wanted };

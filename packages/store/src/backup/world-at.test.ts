@@ -1,5 +1,9 @@
 import { filesOf } from "@aether/core/backup/thing-files";
 import type { Command } from "@aether/core/kernel/command";
+import { featureLevel } from "@aether/core/cluster/feature-level";
+import { defineEvent } from "@aether/core/kernel/define";
+import { defineNoun } from "@aether/core/kernel/noun";
+import { makeRegistry } from "@aether/core/kernel/registry";
 import type { World } from "@aether/core/kernel/world";
 import { registry } from "@aether/core/registry";
 import * as fc from "fast-check";
@@ -289,4 +293,21 @@ describe("the index at a time", () => {
       ),
     );
   });
+});
+
+it("builds on a backup that the next release wrote before its feature level was raised", async () => {
+  const LaterMade = defineEvent({ type: "LaterMade", v: 1, level: featureLevel + 1, fields: {} });
+  const later = defineNoun<null, typeof LaterMade>({
+    name: "later",
+    events: [LaterMade],
+    commands: [],
+    evolve: () => null,
+    backup: { folder: "later", v: 1, upcast: {}, wanted: () => null, row: () => null, restore: () => [] },
+  });
+  const b = await BackedUp.start({ registry: makeRegistry([...registry.nouns, later]) });
+  open.push(b);
+  const made = await b.writer.backup("asked");
+  await b.set("app/x", 1);
+  expect(found(await at(b, b.member.store.applied)).base).toBe(made?.commit);
+  expect(b.git("show", "HEAD:manifest.json")).not.toContain("later");
 });
