@@ -83,7 +83,7 @@ export const enrolledWithinMs = 1_800_000;
 export const joinedWithinMs = 600_000;
 /** When every place was tried and none had room. */
 export const roomAgainMs = 600_000;
-/** Agents wait while so many intents are open. An intent cannot be taken back, and a member's call would queue behind them all. */
+/** Agents wait while so many intents are open. An intent cannot be taken back. */
 export const openIntentsMax = 32;
 const intentAgainMs = 5_000;
 
@@ -257,11 +257,14 @@ class Planner {
     const observation = this.#observationOf(row);
     if (observation?.state === "running" && observation.address !== "")
       return say(RecordInstance.of(node, { attempt, step: "running", instance, address: observation.address }));
+    const everyMs = lookEvery(this.#now - since) * this.#pace;
+    // An agent joins by itself, also while the vendor does not show that its machine runs.
+    if (carriesAgent(this.#world, row)) return this.#look(row, everyMs);
     const remove = (why: string): Act => say(RemoveInstance.of(node, { attempt, instance, why }));
     if (observation?.state === "failed" || observation?.state === "stopped")
       return remove(`it is ${observation.state} and has never run`);
     if (this.#hasWaited(row, runningWithinMs)) return remove(`it did not run within ${runningWithinMs / 60_000} minutes`);
-    return this.#look(row, lookEvery(this.#now - since) * this.#pace);
+    return this.#look(row, everyMs);
   }
 
   /** `member` is null for an agent: nobody enrols it, it joins by itself. */

@@ -1,12 +1,16 @@
+import { fail } from "effect/Effect";
 import { value as reveal } from "effect/Redacted";
 import { describe, expect, it } from "vitest";
+import type { CloudError } from "@aether/cloud/provider";
 import { parseToken } from "@aether/core/agent-protocol/token";
-import { enrolledWithinMs, openIntentsMax, planNodes } from "@aether/core/fleet/plan";
+import { enrolledWithinMs, openIntentsMax, planNodes, runningWithinMs } from "@aether/core/fleet/plan";
+import { conditionsOf } from "@aether/core/instance-condition/state";
 import { secretHash } from "../agent/keys.ts";
 import { makeJoins } from "../enrolment/joins.ts";
 import { cluster, joinsGiven, type FleetWorld } from "./testing/fleet-world.ts";
 import { hetzner, nodesAt, settle, vendors, worldOf } from "./testing/vendors.ts";
 import { ask } from "./calls.ts";
+import { atOnce } from "./executor.ts";
 
 const scale = (world: FleetWorld, count: number) => world.say({ type: "ScaleAgents", id: cluster.name, count });
 const shutDown = (world: FleetWorld, id: string) => world.say({ type: "ShutDownAgent", id, force: true, reason: "test" });
@@ -99,4 +103,55 @@ describe("the machine of an agent", () => {
       names.toSorted().map((node) => ({ node, act: null, nextAt: Infinity })),
     );
   });
+});
+
+describe("while the vendor does not show an agent's machine", () => {
+  async function unseen(state: "accepted" | "running", _tag: "Transient" | "Auth") {
+    const world = await worldOf(hetzner(6), ["fsn1"]);
+    const client = world.vendor.client();
+    const outage = { isOver: false };
+    const get: typeof client.compute.get = (id) =>
+      outage.isOver || world.rowOf("a1")?.state !== state
+        ? client.compute.get(id)
+        : fail({ _tag, provider: "hetzner", op: "get", message: "no" } as CloudError);
+    const leader = world.executor(1, undefined, undefined, { ...client, compute: { ...client.compute, get } });
+    scale(world, 1);
+    await settle(world, leader, 20);
+    expect([world.rowOf("a1")?.state, world.joinAgent("a1")]).toEqual([state, true]);
+    return { world, leader, outage };
+  }
+
+  it("it stays if its agent has joined", async () => {
+    const { world, leader, outage } = await unseen("accepted", "Transient");
+    world.vendor.clock.advance(runningWithinMs);
+    await settle(world, leader, 5);
+    expect(nodesAt(world.vendor)).toContain("a1");
+    const removal = { type: "RemoveInstance", id: "a1", attempt: 1, instance: world.rowOf("a1")?.id, why: "planned before" };
+    expect(world.say(removal)).toMatchObject({ rejection: { reason: "stale" } });
+    outage.isOver = true;
+    await settle(world, leader, 20);
+    expect(world.rowOf("a1")).toMatchObject({ state: "enrolled", attempt: 1 });
+  });
+
+  it("a condition is raised, and is resolved although that machine needs no further call", async () => {
+    const { world, leader } = await unseen("running", "Auth");
+    expect(conditionsOf(world.world).troubles).toMatchObject([{ tag: "Auth" }]);
+    scale(world, 2);
+    await settle(world, leader, 20);
+    expect(conditionsOf(world.world).troubles).toEqual([]);
+  });
+});
+
+it("a member's call does not wait behind those of agents", async () => {
+  const world = await worldOf(hetzner(7), ["fsn1"]);
+  const client = world.vendor.client();
+  const asked: string[] = [];
+  const ensure: typeof client.compute.ensure = (spec) => (asked.push(spec.name), client.compute.ensure(spec));
+  const leader = world.executor(1, undefined, undefined, { ...client, compute: { ...client.compute, ensure } });
+  scale(world, 20);
+  await leader.look();
+  world.say({ type: "ScaleCluster", id: cluster.name, size: 4 });
+  await leader.look();
+  await settle(world, leader, 2);
+  expect(asked.slice(0, 2 * atOnce)).toContain("n4");
 });

@@ -68,8 +68,8 @@ export class FleetExecutor {
   readonly #waits = new Map<string, { readonly least: number; readonly backOff: BackOff }>();
   /** Keys whose condition is not resolved. */
   readonly #conditions = new Set<string>();
-  /** Calls that wait for their turn, oldest first. */
-  readonly #queued = new Map<string, Work>();
+  /** Calls that wait for their turn, oldest first. Those about agents' machines come last: there may be thousands. */
+  readonly #queued = { first: new Map<string, Work>(), last: new Map<string, Work>() };
   readonly #running = new Map<string, { readonly done: Promise<void>; readonly abort: AbortController }>();
   #stopped = false;
   #swept = false;
@@ -94,6 +94,8 @@ export class FleetExecutor {
       const at = Math.min(nextAt, retryAt);
       if (at === Infinity) this.#agenda.delete(node);
       else this.#agenda.set(node, at);
+      // No later call would end the condition of a node that needs none.
+      if (act === null && at === Infinity) this.#conditions.delete(node);
     }
     for (const { name, due, nextAt } of cloud.tasks) {
       wakeIn(this.#offer(name, due(), now) - now);
@@ -134,8 +136,9 @@ export class FleetExecutor {
   /** Replaces the key's queued work. Returns the end of the back-off that holds it back, or Infinity. */
   #offer(key: string, work: Work | null, now: number): number {
     const until = this.#waits.get(key)?.backOff.until ?? now;
-    if (work !== null && until <= now && !this.#running.has(key)) this.#queued.set(key, work);
-    else this.#queued.delete(key);
+    const queue = this.#p.world.get(instances, key)?.row.agent === undefined ? this.#queued.first : this.#queued.last;
+    if (work !== null && until <= now && !this.#running.has(key)) queue.set(key, work);
+    else queue.delete(key);
     return work !== null && until > now ? until : Infinity;
   }
 
@@ -163,11 +166,16 @@ export class FleetExecutor {
     return answer.ok;
   }
 
-  /** Nothing is submitted or begun for a node while its call runs, so it is planned for again when the call ends. */
   #beginQueued(): void {
-    for (const [key, work] of this.#queued) {
+    this.#beginFrom(this.#queued.first);
+    this.#beginFrom(this.#queued.last);
+  }
+
+  /** Nothing is submitted or begun for a node while its call runs, so it is planned for again when the call ends. */
+  #beginFrom(queue: Map<string, Work>): void {
+    for (const [key, work] of queue) {
       if (this.#running.size >= atOnce || !this.#isActive()) return;
-      this.#queued.delete(key);
+      queue.delete(key);
       const abort = new AbortController();
       const done = this.#run(key, work, abort.signal).finally(() => {
         this.#running.delete(key);
