@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { featureLevel } from "@aether/core/cluster/feature-level";
 import type { StatusView } from "../cluster/status.ts";
-import type { SettingsAnswer } from "../context/api.ts";
+import type { BackupAnswer, SettingsAnswer } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
 import { builtCommand } from "../testing/built-command.ts";
 import { Operator } from "../testing/operator.ts";
@@ -26,6 +26,10 @@ describe(`a running cluster of version ${previous.version}`, { timeout: 240_000 
   };
   const status = () => operator.json<StatusView>("cluster", "status");
   const versions = async () => (await status()).members.map((member) => member.version);
+  const backedUpCounts = async () => {
+    await succeeds(builtCommand, "backup", "trigger");
+    return (await operator.json<BackupAnswer>("backup", "show")).manifest.counts;
+  };
   const everydayLines = ["settings set greeting hello", "node list", "node show n1", "operator list", "cluster status"];
 
   beforeAll(async () => {
@@ -59,6 +63,10 @@ describe(`a running cluster of version ${previous.version}`, { timeout: 240_000 
     expect((await operator.run("agent", "token", "create")).stderr).toMatch(/agents need feature level 3.*\n.*--finalize/);
   });
 
+  it("names no new noun in its backups yet", async () => {
+    expect(Object.keys(await backedUpCounts())).toEqual(["cluster", "node", "setting"]);
+  });
+
   it("is finalized, and has no way back then", async () => {
     expect(await operator.json("cluster", "upgrade", "--finalize")).toMatchObject({ from: previous.featureLevel, featureLevel });
     expect(await operator.run("cluster", "upgrade", "--back")).toMatchObject({
@@ -70,6 +78,7 @@ describe(`a running cluster of version ${previous.version}`, { timeout: 240_000 
   it("gets an agent for each member from that file", async () => {
     await succeeds(builtCommand, "cluster", "apply", "--yes", "--config", operator.file);
     expect(operator.instances("agent-instances")).toHaveLength(3);
+    expect(await backedUpCounts()).toMatchObject({ agent: 3, generation: 1 });
   });
 
   it("still obeys the old command", async () => {
