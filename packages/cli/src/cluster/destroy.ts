@@ -19,7 +19,7 @@ import type { Shell } from "../shell/shell.ts";
 import { readIfThere } from "@aether/cloud/local/durable-file";
 import { localAgentProvider, localProvider, withClusterLock } from "../provider/local-cluster.ts";
 import { provider } from "../provider/provider-call.ts";
-import { surveyAgents } from "./doomed-agents.ts";
+import { countDoomedAgents } from "./doomed-agents.ts";
 
 /** `aether cluster destroy [NAME]`. Interrupted, it is finished by running it again: the journal goes last. */
 export const run: Run = async (call, shell) => {
@@ -32,7 +32,7 @@ export const run: Run = async (call, shell) => {
   const text = await readIfThere(bare.journal);
   const journal = await readable(bare.journal);
   const folder = clusterFolder(shell.home, name, journal?.settings.dataDir ?? null);
-  const agents = Math.max(journal?.agents ?? 0, await surveyAgents(shell, name));
+  const agents = Math.max(journal?.agents ?? 0, await countDoomedAgents(shell, name));
   const hosts = (journal?.identity == null ? (plan ?? journal) : journal)?.hosts;
   if (hosts !== undefined) {
     const { path = null, remote = null } = (journal ?? plan)?.settings.backup ?? {};

@@ -12,7 +12,7 @@ const askMs = 1_500;
 const advice = "on each box run: aether agent leave --force";
 
 /** Tells of boxes that joined by hand, which nothing here can end. Resolves with the number of the provider's agents; 0 if it is not known. */
-export async function surveyAgents(shell: Shell, name: string): Promise<number> {
+export async function countDoomedAgents(shell: Shell, name: string): Promise<number> {
   try {
     const context = contextOfCluster(await readContexts(shell.home), (cluster) => cluster.name === name);
     if (context === undefined || context.endpoints.length === 0) return 0;

@@ -30,7 +30,7 @@ export interface Doomed {
   readonly backups: (hosts: readonly string[]) => { readonly left: readonly string[]; readonly text: string };
 }
 
-interface Survey {
+interface HostScan {
   readonly found: readonly Installation[];
   /** `mayStay`: it was known that nobody can log in there. */
   readonly unreached: readonly { readonly host: string; readonly why: string; readonly mayStay: boolean }[];
@@ -42,7 +42,7 @@ export async function destroyOnHosts(call: Invocation, shell: Shell, doomed: Doo
   const hosts = openHosts(doomed.settings, folder, shell);
   const lost = await onHosts(async () => call.texts("lost").map((one) => hosts.hostNamed(one).name));
   const recorded = await readIfThere(folder.installations);
-  const { found, unreached } = await survey(hosts, doomed, call.text("config") !== undefined);
+  const { found, unreached } = await scanHosts(hosts, doomed, call.text("config") !== undefined);
   const uncleaned = unreached.map(({ host }) => host);
   if (call.switched("dry-run")) {
     const instances = await sideBySide(found, async (one) => ({
@@ -90,7 +90,7 @@ export async function destroyOnHosts(call: Invocation, shell: Shell, doomed: Doo
 }
 
 /** Asks spare hosts too, since the records may be an older copy. A spare one that is silent stops nothing. */
-async function survey(hosts: HostInstances, { name, settings, journal }: Doomed, hasFile: boolean): Promise<Survey> {
+async function scanHosts(hosts: HostInstances, { name, settings, journal }: Doomed, hasFile: boolean): Promise<HostScan> {
   const id = journal?.identity?.clusterId;
   // A bootstrap that was refused has installed nothing: a cluster of this name on its hosts is another one.
   if (id === undefined && !hasFile) return { found: [], unreached: [] };
@@ -121,7 +121,7 @@ async function survey(hosts: HostInstances, { name, settings, journal }: Doomed,
   return { found, unreached };
 }
 
-function refuseUnreached(hosts: Survey["unreached"]): void {
+function refuseUnreached(hosts: HostScan["unreached"]): void {
   if (hosts.length === 0) return;
   const flags = hosts.map(({ host }) => `--lost ${host}`).join(" ");
   const message = hosts.map(({ host, why }) => `cannot reach ${host}: ${why}`).join("\n       ");

@@ -51,11 +51,13 @@ export async function sightOldMembers(old: OldMembers, context: Context | null, 
   const connection = context === null ? null : await connectContext(context).catch(withoutAccess);
   try {
     const ask = connection === null ? null : askOver((address) => connection.member(address));
-    const sights = await Promise.all(old.members.map((member) => seeOne(old, member, ask, processOf)));
-    const answers = sights.flatMap((sight) => ("seen" in sight ? [sight.seen] : []));
+    const observations = await Promise.all(old.members.map((member) => seeOne(old, member, ask, processOf)));
+    const answers = observations.flatMap((observation) => ("seen" in observation ? [observation.seen] : []));
     const answering = new Set(answers.map(({ node }) => node));
     // A member may be known by several addresses: it is no doubt when it answers at one of them.
-    const doubts = sights.flatMap((sight) => ("doubt" in sight && !answering.has(sight.doubt.name) ? [sight.doubt] : []));
+    const doubts = observations.flatMap((observation) =>
+      "doubt" in observation && !answering.has(observation.doubt.name) ? [observation.doubt] : [],
+    );
     return {
       answers: [...new Map(answers.map((one) => [one.member, one])).values()].filter(({ member }) => member !== 0),
       doubts: [...new Map(doubts.map((one) => [one.name, one])).values()],
@@ -75,7 +77,7 @@ function withoutAccess(error: unknown): null {
   throw error;
 }
 
-type Sight = { readonly seen: Seen } | { readonly doubt: Doubt } | { readonly gone: true };
+type Observation = { readonly seen: Seen } | { readonly doubt: Doubt } | { readonly gone: true };
 type Ask = (address: string) => Promise<Seen | Failure>;
 
 const askOver =
@@ -94,10 +96,10 @@ async function seeOne(
   { name, member, address }: OldMember,
   ask: Ask | null,
   processOf: ProcessOf,
-): Promise<Sight> {
-  const doubt = (why: string): Sight => ({ doubt: { name, why } });
+): Promise<Observation> {
+  const doubt = (why: string): Observation => ({ doubt: { name, why } });
   const isVoter = old.quorums.some((voters) => voters.includes(member));
-  const process = async (): Promise<Sight> => {
+  const process = async (): Promise<Observation> => {
     const why = await processOf(name);
     return why === null ? { gone: true } : doubt(why);
   };

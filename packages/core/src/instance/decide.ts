@@ -146,8 +146,7 @@ export function decideRemove(world: World, command: typeof commands.RemoveInstan
   const { id, attempt, instance, why } = command;
   if (row.id !== null && row.id !== instance)
     return reject("conflict", `attempt ${attempt} of ${id} is ${row.id}, not ${instance}`, "only what the row names is removed");
-  if (carriesAgent(world, row))
-    return reject("stale", `${id} has joined meanwhile`, "its machine stays");
+  if (carriesAgent(world, row)) return reject("stale", `${id} has joined meanwhile`, "its machine stays");
   return step(row, events.InstanceRemovalWanted.of(id, { attempt, instance, why }), ["removing"], tokenWithdrawn(world, row));
 }
 

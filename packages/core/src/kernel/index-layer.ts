@@ -1,5 +1,6 @@
 /** Indexes and due times of a world in which some rows replace those of a base world. It holds the replaced rows only. */
-import { compareDue, compareText, RowIndexes } from "./row-indexes.ts";
+import { compareDue, RowIndexes } from "./row-indexes.ts";
+import { byText } from "./sort-steps.ts";
 import type { Due, Stored, Table, World } from "./world.ts";
 
 interface Replacement {
@@ -34,7 +35,7 @@ export class IndexLayer {
     const hidden = new Set(this.#hidden.ids(noun, index, key));
     const kept = this.#base.by<R>(noun, index, key).filter(({ id }) => !hidden.has(id));
     const shown = this.#shown.ids(noun, index, key).map((id) => this.#replaced.get(`${noun}/${id}`)?.shown as Stored<R>);
-    return shown.length === 0 ? kept : [...kept, ...shown].toSorted((a, b) => compareText(a.id, b.id));
+    return shown.length === 0 ? kept : [...kept, ...shown].toSorted((a, b) => byText(a.id, b.id));
   }
 
   countBy(noun: string, index: string, key: string): number {

@@ -1,4 +1,5 @@
 /** The indexes and due times of a set of rows. Every world keeps them with this class; they are derived, and never stored. */
+import { byText } from "./sort-steps.ts";
 import { SortedSet } from "./sorted-set.ts";
 import type { Due, Stored, Table } from "./world.ts";
 
@@ -15,10 +16,7 @@ interface Indexed {
 
 const isIndexed = (table: Table): boolean => table.indexes !== undefined || table.due !== undefined;
 
-/** By UTF-16 code units, which no locale changes. */
-export const compareText = (a: string, b: string): number => (a < b ? -1 : Number(a > b));
-
-export const compareDue = (a: Due, b: Due): number => a.at - b.at || compareText(a.noun, b.noun) || compareText(a.id, b.id);
+export const compareDue = (a: Due, b: Due): number => a.at - b.at || byText(a.noun, b.noun) || byText(a.id, b.id);
 
 export class RowIndexes {
   readonly #nouns = new Map<string, Indexed>();
@@ -88,7 +86,7 @@ function reindex({ keysOf, ids }: Index, id: string, before: Stored | undefined,
   }
   for (const key of newKeys) {
     let found = ids.get(key);
-    if (found === undefined) ids.set(key, (found = new SortedSet(compareText)));
+    if (found === undefined) ids.set(key, (found = new SortedSet(byText)));
     found.add(id);
   }
 }

@@ -75,7 +75,7 @@ const redialMinMs = 50;
 const redialMaxMs = 500;
 const stayMs = 10_000;
 /** Rounds of refusals in a row after which another member is tried: this one may be cut off from the leader. */
-const fruitlessRoundsMax = 4;
+const failedRoundsMax = 4;
 /** Refusals that say that nothing was appended, so that the same may be asked again. */
 const harmless: ReadonlySet<Reason> = new Set(["no_leader", "not_ready", "overloaded", "too_many"]);
 
@@ -103,7 +103,7 @@ class Client implements StreamClient {
   #stayUntil = 0;
   #retries: number[] = [];
   #retryMs = retryMinMs;
-  #fruitless = 0;
+  #failedRounds = 0;
   #timer: NodeJS.Timeout | null = null;
   #lastFailure = "no connection yet";
   #forbidden: Rejection | null = null;
@@ -211,7 +211,7 @@ class Client implements StreamClient {
     }
     this.connects += 1;
     this.#server = hello;
-    this.#fruitless = 0;
+    this.#failedRounds = 0;
     for (const p of this.#pending.values()) this.#send(p);
   }
 
@@ -223,7 +223,7 @@ class Client implements StreamClient {
       if (frame[1] === 0) this.#refused(seq, p, rejectionOf(frame));
       else {
         this.#retryMs = retryMinMs;
-        this.#fruitless = 0;
+        this.#failedRounds = 0;
         this.#settle(seq, p, frame);
       }
     }
@@ -245,9 +245,9 @@ class Client implements StreamClient {
     this.#timer = null;
     const again = this.#retries;
     this.#retries = [];
-    this.#fruitless += 1;
-    if (this.#fruitless > fruitlessRoundsMax && this.#o.endpoints.length > 1) {
-      this.#fruitless = 0;
+    this.#failedRounds += 1;
+    if (this.#failedRounds > failedRoundsMax && this.#o.endpoints.length > 1) {
+      this.#failedRounds = 0;
       return this.#move(`no progress at this member: ${this.#lastFailure}`);
     }
     for (const seq of again) {

@@ -52,11 +52,11 @@ export class SnapshotSender {
   /** Never rejects for what the network or the receiver do; does when the snapshot itself cannot be read here. */
   async run(): Promise<SnapshotOutcome> {
     let furthest = -1;
-    for (let fruitless = 0; fruitless < this.#o.limits.snapshotTries;) {
+    for (let failedAttempts = 0; failedAttempts < this.#o.limits.snapshotTries;) {
       if (!(await this.#linkUp())) return "broken";
       const { outcome, reached } = await this.#attempt();
       if (outcome !== "cut") return outcome;
-      fruitless = reached > furthest ? 0 : fruitless + 1;
+      failedAttempts = reached > furthest ? 0 : failedAttempts + 1;
       furthest = Math.max(furthest, reached);
     }
     return "broken";

@@ -193,7 +193,8 @@ export class BackupWriter {
     const { tree } = await this.repository.commit(commit);
     const manifest = await manifestOf(this.repository, tree);
     // files of another version's form are written anew, all of them
-    const written = (noun: Registry["nouns"][number]): boolean => codecVersionAt(noun, manifest.level) === manifest.facets[noun.name];
+    const written = (noun: Registry["nouns"][number]): boolean =>
+      codecVersionAt(noun, manifest.level) === manifest.facets[noun.name];
     if (!this.options.registry.nouns.every(written)) this.gathered.lose();
     return { commit, manifest, folders: new Folders(this.repository, tree) };
   }
