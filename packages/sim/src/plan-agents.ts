@@ -10,7 +10,7 @@ export interface AgentsPlan {
   readonly boxes: number;
   /** The members have no faults, nor has the first box. */
   readonly calm: boolean;
-  /** Of cluster time, for all boxes together. Only under a lasting leader do leases not depend on it. */
+  /** Of cluster time, for all boxes together. */
   readonly timeStepsPerS: number;
   /** Of members' disks, for the whole cluster. */
   readonly hangsPerS: number;
@@ -36,7 +36,7 @@ export function drawAgents(seed: number, off: Off): AgentsPlan {
   return {
     boxes,
     calm,
-    timeStepsPerS: off("skew", calm ? 0.05 : 0),
+    timeStepsPerS: off("skew", 0.03),
     crashesPerS: off("agentCrash", some(0.05)),
     suspendsPerS: off("agentPause", some(0.015)),
     cutsPerS: off("agentCut", some(0.04)),

@@ -1,5 +1,4 @@
 /** What happens to boxes. Every fault ends with the others at the latest, but a destroyed box stays so. */
-import { lostMs } from "@aether/core/agent-protocol/times";
 import type { Stream } from "../world/stream.ts";
 import type { Box } from "./box.ts";
 import type { Scene } from "./scene.ts";
@@ -97,9 +96,7 @@ function hangDisks(scene: Scene): void {
   }
 }
 
-/** Not shortly before the faults end: an election follows then, and a new leader has only cluster time to go by. */
 function stepTime(scene: Scene): void {
-  if (scene.cluster.world.now + lostMs > scene.cluster.faultsEndAt) return;
   scene.count("timeSteps");
   scene.cluster.world.tell("world", "all members' clocks are set a minute ahead");
   for (const node of scene.cluster.nodes) node.stepClock(60_000);
