@@ -25,6 +25,8 @@ const shared: BuildOptions = {
   format: "esm",
   target: "node22",
   external,
+  // Past the packages' `exports`, so that nothing of their released/ is bundled.
+  alias: Object.fromEntries(readdirSync(at("packages")).map((name) => [`@aether/${name}`, `./packages/${name}/src`])),
   // Readable: a stack trace names functions, and parsing it costs a command less than 2 ms.
   minifySyntax: true,
   // Packages of both kinds give their ES modules, so that named imports are what they are without a bundle.

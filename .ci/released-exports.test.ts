@@ -2,7 +2,6 @@
 import { execFileSync } from "node:child_process";
 import { expect, it } from "vitest";
 import released from "../fixtures/releases/exports.json" with { type: "json" };
-import removed from "../fixtures/releases/removed-exports.json" with { type: "json" };
 
 /** Run by Node itself, so that paths are resolved as they are for a user. */
 const listExports = `
@@ -11,16 +10,15 @@ const listExports = `
   console.log(JSON.stringify(found));
 `;
 
-it("every released export can be imported, apart from those that are listed with a replacement", () => {
+it("every released export can be imported", () => {
   const args = ["--input-type=module", "--eval", listExports, ...Object.keys(released)];
   const printed = execFileSync(process.execPath, args, { cwd: import.meta.dirname, encoding: "utf8", timeout: 240_000 });
   const found = JSON.parse(printed) as Record<string, readonly string[] | string>;
-  const replacements: Record<string, Record<string, string>> = removed;
   const missing = Object.entries(released).flatMap(([path, names]) => {
     const now = found[path] ?? [];
     return names
       .split(" ")
-      .filter((name) => !replacements[path]?.[name] && (typeof now === "string" || !now.includes(name)))
+      .filter((name) => typeof now === "string" || !now.includes(name))
       .map((name) => `${name} of ${path}${typeof now === "string" ? `: ${now}` : ""}`);
   });
   expect(missing).toEqual([]);

@@ -74,6 +74,13 @@ describe("the tree", () => {
 });
 
 describe("source files", () => {
+  /** The source file, or where the package's `exports` lead a path of an earlier release. */
+  const exported = (folder: string, path: string): string => {
+    const source = `${folder}/src/${path}.ts`;
+    if (existsSync(join(root, source)) || !existsSync(join(root, folder))) return source;
+    const { exports } = JSON.parse(text(`${folder}/package.json`)) as { exports: Record<string, string> };
+    return join(folder, exports[`./${path}`] ?? `src/${path}.ts`);
+  };
   /** Everything a file names in an import, resolved to a path in the tree. */
   const importsOf = (file: string): string[] => {
     const specifiers = [...text(file).matchAll(/(?:from|import)\s*\(?\s*["']([^"']+)["']/g)].map((match) => match[1] ?? "");
@@ -82,7 +89,7 @@ describe("source files", () => {
     const paths = run.map((match) => `./${match[1] ?? ""}`);
     return [...specifiers, ...paths].flatMap((specifier) => {
       const ours = /^@aether\/([a-z-]+)\/(.+)$/.exec(specifier);
-      if (ours !== null) return [`packages/${ours[1]}/src/${ours[2]}.ts`];
+      if (ours !== null) return [exported(`packages/${ours[1]}`, ours[2] ?? "")];
       if (specifier.startsWith(".")) return [join(dirname(file), specifier)];
       return [];
     });

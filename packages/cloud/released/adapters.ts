@@ -1,5 +1,6 @@
-/** Shapes of vendors' answers that 0.1.0 exported and the providers no longer use. */
+/** Shapes and types that 0.1.0 exported and the providers no longer use. */
 import * as Schema from "effect/Schema";
+import type { MachineSpec } from "../src/provider.ts";
 
 const Named = Schema.Struct({ name: Schema.String });
 
@@ -17,3 +18,11 @@ export const NamedList = {
   }),
   images: Schema.Struct({ images: Schema.Array(Schema.Struct({ name: Schema.NullOr(Schema.String) })) }),
 };
+
+export type WantedMachine = Pick<MachineSpec, "size" | "image"> & Partial<MachineSpec>;
+
+export interface Ec2Subnet {
+  readonly id: string;
+  readonly zone: string;
+  readonly freeAddresses: number;
+}

@@ -8,14 +8,16 @@ import type { Bundle } from "../src/enrolment/start-script.ts";
 import * as userData from "../src/enrolment/user-data.ts";
 
 export type Birth = Omit<JoinFile, "token"> & { readonly ticket: JoinFile["token"] };
-export type Births = Joins & { readonly birthOf: (who: Parameters<Joins["joinFileOf"]>[0]) => Birth };
+export type Births = Pick<Joins, "specOf" | "identityOf"> & {
+  readonly birthOf: (who: Parameters<Joins["joinFileOf"]>[0]) => Birth;
+};
 export type Encounter = Omit<proof.Encounter, "provisionerNonce"> & { readonly makerNonce: string };
 export type Enrol = Omit<provisioner.Enrol, "joinFile"> & { readonly birth: Birth };
 export type WaitingRoomOptions = Omit<ListenerOptions, "joinFile"> & { readonly birth: Birth };
 export type WaitEnded = "born" | "tooLong" | "stopped";
 
-const toBirth = ({ token, ...rest }: JoinFile): Birth => ({ ...rest, ticket: token });
-const fromBirth = ({ ticket, ...rest }: Birth): JoinFile => ({ ...rest, token: ticket });
+export const toBirth = ({ token, ...rest }: JoinFile): Birth => ({ ...rest, ticket: token });
+export const fromBirth = ({ ticket, ...rest }: Birth): JoinFile => ({ ...rest, token: ticket });
 const fromEncounter = ({ makerNonce, ...rest }: Encounter): proof.Encounter => ({ ...rest, provisionerNonce: makerNonce });
 
 export const doors = { hello: enrolmentPaths.hello, gift: enrolmentPaths.joinBundleV1 } as const;
@@ -31,7 +33,7 @@ export function parseBirth(text: string): { readonly ok: Birth } | { readonly er
   return "ok" in parsed ? { ok: toBirth(parsed.ok) } : parsed;
 }
 
-export async function makeBirths(given: JoinsGiven): Promise<Births> {
+export async function makeBirths(given: JoinsGiven): Promise<Births & Joins> {
   const joins = await makeJoins(given);
   return { ...joins, birthOf: (who) => toBirth(joins.joinFileOf(who)) };
 }

@@ -1,2 +1,5 @@
-export { provisionerFor as makerFor } from "../../src/bootstrap/provisioner-for.ts";
-export type { Provisioner as Maker } from "../../src/provision/provisioner.ts";
+import * as current from "../../src/bootstrap/provisioner-for.ts";
+import { givingMaker } from "../adapters.ts";
+
+export type { Maker } from "../adapters.ts";
+export const makerFor = givingMaker(current.provisionerFor);

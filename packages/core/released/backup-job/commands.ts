@@ -1,2 +1,5 @@
+import * as current from "../../src/backup-job/decide.ts";
+import { commandsWithOwnWorld } from "../parameters.ts";
+
 export * from "../../src/backup-job/commands.ts";
-export { backupRules as backupCommands } from "../../src/backup-job/decide.ts";
+export const backupCommands = commandsWithOwnWorld(current.backupRules);

@@ -1,2 +1,5 @@
+import * as current from "../../src/cluster-rules/decide.ts";
+import { commandsWithOwnWorld } from "../parameters.ts";
+
 export * from "../../src/cluster/commands.ts";
-export { clusterRules as clusterCommands } from "../../src/cluster-rules/decide.ts";
+export const clusterCommands = commandsWithOwnWorld(current.clusterRules);

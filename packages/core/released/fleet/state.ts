@@ -1,8 +1,13 @@
-export {
-  type ConditionsRow as FleetRow,
-  type Target,
-  type Targets,
-  type InstanceCondition as Trouble,
-  evolveConditions as evolveFleet,
-  conditionsOf as fleetOf,
+/** The noun's `evolve` also takes events under their former types. */
+import * as current from "../../src/instance-condition/state.ts";
+import { withAnyEvent, withOwnWorld } from "../parameters.ts";
+import { fleet } from "./fleet.ts";
+
+export type {
+  ConditionsRow as FleetRow,
+  Target,
+  Targets,
+  InstanceCondition as Trouble,
 } from "../../src/instance-condition/state.ts";
+export const evolveFleet = withAnyEvent(fleet.evolve as typeof current.evolveConditions);
+export const fleetOf = withOwnWorld(current.conditionsOf);

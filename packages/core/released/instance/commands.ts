@@ -1,2 +1,5 @@
+import * as current from "../../src/instance/decide.ts";
+import { commandsWithOwnWorld } from "../parameters.ts";
+
 export * from "../../src/instance/commands.ts";
-export { instanceRules as instanceCommands } from "../../src/instance/decide.ts";
+export const instanceCommands = commandsWithOwnWorld(current.instanceRules);

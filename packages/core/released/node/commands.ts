@@ -1,2 +1,5 @@
+import * as current from "../../src/node/decide.ts";
+import { commandsWithOwnWorld } from "../parameters.ts";
+
 export * from "../../src/node/commands.ts";
-export { nodeRules as nodeCommands } from "../../src/node/decide.ts";
+export const nodeCommands = commandsWithOwnWorld(current.nodeRules);

@@ -1,2 +1,5 @@
+import * as current from "../../src/operator/decide.ts";
+import { commandsWithOwnWorld } from "../parameters.ts";
+
 export * from "../../src/operator/commands.ts";
-export { operatorRules as operatorCommands } from "../../src/operator/decide.ts";
+export const operatorCommands = commandsWithOwnWorld(current.operatorRules);

@@ -1,2 +1,5 @@
+import * as current from "../../src/setting/decide.ts";
+import { commandsWithOwnWorld } from "../parameters.ts";
+
 export * from "../../src/setting/commands.ts";
-export { settingRules as settingCommands } from "../../src/setting/decide.ts";
+export const settingCommands = commandsWithOwnWorld(current.settingRules);

@@ -1,3 +1,4 @@
+/** The route policy under the names of 0.2.0. */
+export { allRoutes as doors } from "@aether/core/api/routes";
 export type { RoutePolicy as Door } from "@aether/core/kernel/route";
-export { doors } from "../adapters.ts";
 export { type Verdict, judge } from "../../src/server/route-policy.ts";

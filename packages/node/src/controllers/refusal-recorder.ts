@@ -33,13 +33,16 @@ export const refusalController = (p: RefusalControllerParts): NodeController => 
     reconcile: async () => {
       const cluster = theCluster(world);
       if (cluster === undefined) wake();
-      else await record(p, cluster.id);
+      else await recordRefusals(p, cluster.id);
       return [];
     },
   }),
 });
 
-async function record({ node, refusals: ledger, gateway, drawId, log }: RefusalControllerParts, cluster: string): Promise<void> {
+export async function recordRefusals(
+  { node, refusals: ledger, gateway, drawId, log }: RefusalControllerParts,
+  cluster: string,
+): Promise<void> {
   const refusals = ledger.drain();
   if (refusals.length === 0) return;
   const command = RecordRefusals.of(cluster, { refusals });

@@ -38,7 +38,7 @@ type Listener = (req: IncomingMessage, res: ServerResponse) => void;
 type Applied = () => number | undefined;
 
 /** What HttpApi has decoded. A part for which the route has no schema is missing. */
-interface Decoded extends Partial<Pick<DecodedRequest, "params" | "query" | "payload">> {
+export interface Decoded extends Partial<Pick<DecodedRequest, "params" | "query" | "payload">> {
   readonly request: HttpServerRequest;
   readonly headers?: WriteHeaders;
 }
@@ -87,7 +87,7 @@ export async function openApiServer(
   };
 }
 
-const answer = ({ route, serve }: Handler<void>, decoded: Decoded, raw: RawRequest, index: Applied) =>
+export const answer = ({ route, serve }: Handler<void>, decoded: Decoded, raw: RawRequest, index: Applied) =>
   Effect.gen(function* () {
     const { params = {}, query = {}, headers = {}, payload } = decoded;
     const text = route.payload === undefined ? "" : yield* Effect.orDie(decoded.request.text);
@@ -103,7 +103,7 @@ const answer = ({ route, serve }: Handler<void>, decoded: Decoded, raw: RawReque
 const partNames = { Params: "path", Headers: "headers", Query: "query", Payload: "body", Body: null, ResponseHeaders: null };
 
 /** A request that does not decode is told, in words, every field that is wrong. */
-const requestFaults = (index: Applied) =>
+export const requestFaults = (index: Applied) =>
   HttpApiMiddleware.layerSchemaErrorTransform(
     RequestFaults,
     (error): Effect.Effect<never, HttpApiSchemaError | (ProblemBody & { readonly reason: "invalid" })> => {

@@ -6,7 +6,7 @@ import type { CloudError, Instance, InstanceId, InstanceSpec, InstanceState } fr
 import { AdoptInstance } from "@aether/core/instance/commands";
 import type { Command } from "@aether/core/kernel/command";
 import { secretHash } from "@aether/node/agent/keys";
-import { makeCall, placesBeside, type CallParts } from "@aether/node/fleet/calls";
+import { makeCall, placesBeside } from "@aether/node/fleet/calls";
 import type { CloudPort } from "@aether/node/fleet/controller";
 import { callback, fail, succeed, type Effect } from "effect/Effect";
 import { hold } from "../checks/violation.ts";
@@ -93,7 +93,7 @@ export class SimCloud {
     };
   }
 
-  #callParts(process: Process): Omit<CallParts, "hasOtherPlace"> {
+  #callParts(process: Process): Omit<Parameters<typeof makeCall>[0], "hasOtherPlace"> {
     return {
       compute: {
         ensure: (spec) => this.#request(process, () => this.#ensure(spec as InstanceSpec & Attempt)),

@@ -1,0 +1,2 @@
+export type { Bootstrap } from "../adapters.ts";
+export { type Did, Steps } from "../../src/provision/steps.ts";

@@ -1,0 +1,2 @@
+export * from "../../src/hetzner/preflight.ts";
+export type { WantedMachine } from "../adapters.ts";

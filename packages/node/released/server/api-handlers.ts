@@ -1,0 +1,1 @@
+export { apiLayers } from "../api-layers.ts";

@@ -1,0 +1,2 @@
+export { type CallOf, type Running, askedOf } from "../api-layers.ts";
+export type { WriteHeaders } from "../../src/server/handler.ts";

@@ -1,0 +1,1 @@
+export { instancesGroup } from "../api-layers.ts";

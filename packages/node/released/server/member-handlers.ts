@@ -1,0 +1,2 @@
+export * from "../../src/server/member-handlers.ts";
+export { memberGroup } from "../api-layers.ts";

@@ -1,0 +1,2 @@
+export * from "../../src/server/upgrade-handlers.ts";
+export { upgradesGroup } from "../api-layers.ts";
