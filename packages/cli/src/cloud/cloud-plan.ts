@@ -14,6 +14,7 @@ import { Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 import { cloudProvider } from "../provider/cloud-provider.ts";
 import { costText, estimatesOf, type Estimate } from "./prices.ts";
+import { nextAttempt } from "./journal-machine.ts";
 import { placesFor } from "./places.ts";
 
 export interface PlannedMachine {
@@ -87,7 +88,7 @@ export async function plannedMachines(
     const place = machine ?? first;
     if (place === undefined) throw new Error("there is always a place");
     const tried = machine?.attempt ?? 1;
-    const spec = joins.specOf({ node, attempt: tried, zone: place.zone, size: place.size });
+    const spec = joins.specOf({ ...(machine ?? nextAttempt()), node, zone: place.zone, size: place.size });
     const token = reveal(joins.joinFileOf({ node, attempt: tried }).token);
     return { node, attempt: tried, ...shownSpec(spec, token, clusterId) };
   });

@@ -17,7 +17,7 @@ import { counted } from "../shell/counted.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { startMachines } from "./cloud-start.ts";
 import { placeAfter, placesFor } from "./places.ts";
-import { nodeAt, writeMachine } from "./journal-machine.ts";
+import { nextAttempt, nodeAt, writeMachine } from "./journal-machine.ts";
 import { sideBySide } from "../provider/side-by-side.ts";
 
 export function makeCloudProvisioner(settings: CloudSettings): Provisioner {
@@ -30,7 +30,7 @@ export function makeCloudProvisioner(settings: CloudSettings): Provisioner {
         member: at + 1,
         address: "",
         seeds: [],
-        machine: { attempt: 1, ...firstPlace(settings, at), instance: null, dial: null },
+        machine: { ...nextAttempt(), ...firstPlace(settings, at), instance: null, dial: null },
       })),
     provision: async (b, identity) => provision(b, settings, identity, made),
     start: async (b, identity) => startMachines(b, identity, await joinsOf(b, settings, identity)),
@@ -62,7 +62,7 @@ const forgetMachines = (b: Bootstrap, names: ReadonlySet<string>): Promise<void>
         return {
           ...node,
           address: "",
-          machine: { ...node.machine, attempt: node.machine.attempt + 1, instance: null, dial: null },
+          machine: { ...node.machine, ...nextAttempt(node.machine), instance: null, dial: null },
         };
       }),
     },
@@ -127,7 +127,7 @@ async function ensureMachine(
     const { name: node, machine } = nodeAt(b, at);
     const { zone, size } = machine;
     say(node, `${size} in ${zone}`);
-    const asked = await attempt(b.provider.compute.ensure(joins.specOf({ node, attempt: machine.attempt, zone, size })));
+    const asked = await attempt(b.provider.compute.ensure(joins.specOf({ ...machine, node })));
     if ("done" in asked) {
       const { instance, created } = asked.done;
       if (created) made.push({ node, id: instance.id });
@@ -137,7 +137,7 @@ async function ensureMachine(
     }
     const { error } = asked;
     if (error._tag === "Conflict" && error.kind === "stale") {
-      await writeMachine(b, at, { attempt: machine.attempt + 1 });
+      await writeMachine(b, at, nextAttempt(machine));
       continue;
     }
     // A limit may be of this zone or family of sizes alone.
@@ -147,7 +147,7 @@ async function ensureMachine(
     );
     const next = placeAfter(settings, at, { zone, size });
     // The next run begins where this one began: by then there may be room.
-    await writeMachine(b, at, { attempt: machine.attempt + 1, ...(next ?? firstPlace(settings, at)) });
+    await writeMachine(b, at, { ...nextAttempt(machine), ...(next ?? firstPlace(settings, at)) });
     if (next === null) throw error._tag === "Quota" && refusals.length === 1 ? failureOf(error) : noRoom(node, refusals);
   }
   throw new Failure(exit.failed, `${nodeAt(b, at).name}: ${triesMax} attempts came to nothing`, "look at the vendor's console");

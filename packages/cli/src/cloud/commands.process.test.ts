@@ -75,7 +75,7 @@ describe("cluster bootstrap --dry-run", () => {
     });
     const [first] = plan.machines;
     expect(first?.userDataBytes).toBeLessThan(16_384);
-    expect(first?.userData).toContain('\\"ticket\\":\\"…\\"');
+    expect(first?.userData).toContain('\\"token\\":\\"…\\"');
     expect(there.vendor.fake.calls.every((call) => call.startsWith("GET "))).toBe(true);
     const made = await bootstrapInVain(there);
     expect(made.code, made.stderr).toBe(exit.notReady);

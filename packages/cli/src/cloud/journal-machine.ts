@@ -22,3 +22,6 @@ export const writeMachine = (
     });
     return { identity: identity && { ...identity, nodes } };
   });
+
+/** Without a machine: the first. */
+export const nextAttempt = (machine?: JournalMachine) => ({ attempt: (machine?.attempt ?? 0) + 1, joinVersion: 2 }) as const;

@@ -57,6 +57,8 @@ export interface JournalNode extends Seed {
 export interface JournalMachine {
   /** From 1. A machine is asked for once for each: another place, or another machine, is another attempt. */
   readonly attempt: number;
+  /** Of the join file in its user data. Absent: 1, because a release up to 0.2.0 began the attempt. */
+  readonly joinVersion?: 2;
   readonly zone: string;
   readonly size: string;
   /** The vendor's name of it; null until it has told one. */

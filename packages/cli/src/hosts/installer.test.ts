@@ -31,6 +31,8 @@ it("finishes an installation that 0.2.0 began with the same script, and begins o
   expect(specDigest(await specOf("admin", [specDigest(fresh)]))).toBe(specDigest(fresh));
 });
 
-it("gives a host that fetches from bundle_url what every release reads", async () => {
-  expect(specDigest(await specOf(null, []))).toBe("8c426d4edf75cca9b1e95340254b71381a6b228d");
+it("does the same for a host that fetches from bundle_url", async () => {
+  const begun = "8c426d4edf75cca9b1e95340254b71381a6b228d";
+  expect(specDigest(await specOf(null, [begun]))).toBe(begun);
+  expect(reveal((await specOf(null, [])).userData)).toContain("start.sh run");
 });

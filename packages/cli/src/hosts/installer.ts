@@ -11,7 +11,7 @@ import type { Host } from "@aether/core/config/hosts-settings";
 import { makeJoins, type Joins } from "@aether/node/enrolment/joins";
 import { enrol, EnrolmentFailed } from "@aether/node/enrolment/provisioner";
 import { aetherdLine, parseBundleUrl } from "@aether/node/enrolment/start-script";
-import { cloudConfigFor, type CloudConfig } from "@aether/node/enrolment/user-data";
+import { anyReleaseConfig, cloudConfigFor, type CloudConfig } from "@aether/node/enrolment/user-data";
 import type { Journal, JournalNode } from "../home/journal.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";
@@ -52,8 +52,10 @@ export class Installer {
     const spec = { ...this.#joins.specOf({ ...attemptOf(node), zone: "", size: "" }), address: node.address };
     const olderScript = scriptOf(cloudConfigFor(joinFile, bundle, 1));
     const older = { ...spec, userData: redact(olderScript) };
-    // What is yet to be fetched may be of any release, and an installation that an older command began must keep its digest.
-    if (bundle !== null || this.#records.some(({ labels }) => labels[bookKeys.spec] === specDigest(older))) return older;
+    // An installation that an older command began must keep its digest.
+    if (this.#records.some(({ labels }) => labels[bookKeys.spec] === specDigest(older))) return older;
+    // What is yet to be fetched cannot be asked now.
+    if (bundle !== null) return { ...spec, userData: redact(scriptOf(anyReleaseConfig(joinFile, bundle))) };
     const script = scriptOf(cloudConfigFor(joinFile, bundle, 2));
     return { ...spec, userData: redact(`if ${knowsJoin}; then\n${script}\nelse\n${olderScript}\nfi`) };
   }

@@ -6,7 +6,7 @@ import type { InstanceSpec, MachineSpec } from "@aether/cloud/provider";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import { makeToken } from "../agent/keys.ts";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";
-import { certificateFingerprint, type JoinFile } from "./join-file.ts";
+import { certificateFingerprint, type JoinFile, type JoinFileVersion } from "./join-file.ts";
 import type { JoinBundle, SecretFiles } from "./join-bundle.ts";
 import { parseBundleUrl } from "./start-script.ts";
 import { deriveAgentSecret, deriveJoinToken } from "./join-token.ts";
@@ -39,10 +39,16 @@ interface Attempt {
   readonly attempt: number;
 }
 
+interface WantedMachine extends Attempt, Place {
+  readonly agent?: { readonly join: readonly string[] };
+  /** Of a member's join file; fixed when the attempt begins. Default: 1. */
+  readonly joinVersion?: JoinFileVersion;
+}
+
 export interface Joins {
   readonly joinFileOf: (who: Attempt) => JoinFile;
   /** The same for the same node, attempt and place, from whichever process: so the provider finds it again. */
-  readonly specOf: (who: Attempt & Place & { readonly agent?: { readonly join: readonly string[] } }) => InstanceSpec;
+  readonly specOf: (who: WantedMachine) => InstanceSpec;
   /** Of the token in the user data of an agent's machine. */
   readonly agentTokenHash: (who: Attempt) => string;
   /** `advertise`: "host:port" as the provider showed it; `seeds`: all nodes to begin with, or those that run. */
@@ -76,11 +82,11 @@ export async function makeJoins(g: JoinsGiven): Promise<Joins> {
   return {
     joinFileOf,
     agentTokenHash: (who) => agentToken(who).hash,
-    specOf: ({ node, attempt, zone, size, agent }) => {
+    specOf: ({ node, attempt, zone, size, agent, joinVersion }) => {
       const named = { key: { cluster: g.cluster.name, node, attempt }, name: node, address: `*:${g.settings.nodePort}` };
       const machine = g.machineOf?.({ zone, size });
       if (agent === undefined) {
-        const userData = userDataFor(joinFileOf({ node, attempt }), bundle);
+        const userData = userDataFor(joinFileOf({ node, attempt }), bundle, joinVersion);
         return { ...named, ...(machine && { machine }), labels: nodeLabels(g.cluster, node), userData };
       }
       const token = redact(agentToken({ node, attempt }).text);

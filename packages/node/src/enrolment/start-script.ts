@@ -1,5 +1,6 @@
 /** What runs on a new machine before aetherd does: a script of POSIX sh and a unit of systemd. */
 import { finalExitCodes } from "../process/exit-codes.ts";
+import { daemonNodeOptions } from "../process/node-options.ts";
 import type { JoinFileVersion } from "./join-file.ts";
 
 /** From where the machine gets Node and aetherd: the URL, and the SHA-256 of the file as 64 hex digits. */
@@ -8,8 +9,8 @@ export interface Bundle {
   readonly sha256: string;
 }
 
-/** A member by the version of its join file, or an agent. */
-export type StartAs = JoinFileVersion | "agent";
+/** A member by the version of its join file, or an agent. "any-release": version 2, which the script converts for an older aetherd. */
+export type StartAs = JoinFileVersion | "any-release" | "agent";
 
 const grammar = /^((?:https:\/\/|http:\/\/(?:127(?:\.\d{1,3}){3}|localhost|\[::1\])[:/])[!-"$-~]{1,1900})#sha256=([0-9a-f]{64})$/;
 
@@ -97,12 +98,25 @@ if [ "\${1:-}" = bundle ]; then
   bundle
   exit
 fi
-if [ -z "$root" ]; then
+${as === "any-release" ? runAnyRelease() : ""}if [ -z "$root" ]; then
   id aether >/dev/null 2>&1 || useradd --system --home-dir ${paths.state} --shell /usr/sbin/nologin aether
-${as === "agent" ? "" : `  chown aether "$root${joinFileNames[as].path}"\n`}fi
+${as === "agent" ? "" : `  chown aether "$root${as === 1 ? paths.birth : paths.join}"\n`}fi
 systemctl daemon-reload
 systemctl enable aetherd.service
 systemctl start --no-block aetherd.service
+`;
+
+/** `start.sh run`, as the unit's user. Every aetherd reads version 1, so a question that fails does no harm. */
+const runAnyRelease = (): string => `if [ "\${1:-}" = run ]; then
+  set -- "$home/bin/node" ${daemonNodeOptions.join(" ")} "$home/aetherd.js"
+  case $("$@" --help </dev/null || true) in *--join*) exec "$@" --join "$root${paths.join}" ;; esac
+  older=$root${paths.state}/join-v1.json
+  if [ ! -s "$older" ]; then
+    (umask 077 && sed 's/"version":2/"version":1/; s/"token":/"ticket":/' "$root${paths.join}" >"$older")
+    sync "$older"
+  fi
+  exec "$@" ${joinFileNames[1].option} "$older"
+fi
 `;
 
 const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
@@ -110,9 +124,12 @@ const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
 export const aetherdLine = (nodeOptions: readonly string[]): string =>
   [`${paths.home}/bin/node`, ...nodeOptions, `${paths.home}/aetherd.js`].join(" ");
 
-/** An agent's environment file stays root's, because ExecStartPre runs as root with it. */
-const startedWith = (as: StartAs): string =>
-  as === "agent" ? `agent\nEnvironmentFile=${paths.agentEnvironment}` : `${joinFileNames[as].option} ${joinFileNames[as].path}`;
+function startLine(nodeOptions: readonly string[], as: StartAs): string {
+  if (as === "any-release") return `/bin/sh ${paths.script} run\nSyslogIdentifier=aetherd`;
+  // An agent's environment file stays root's, because ExecStartPre runs as root with it.
+  if (as === "agent") return `${aetherdLine(nodeOptions)} agent\nEnvironmentFile=${paths.agentEnvironment}`;
+  return `${aetherdLine(nodeOptions)} ${joinFileNames[as].option} ${joinFileNames[as].path}`;
+}
 
 export const unit = (nodeOptions: readonly string[], as: StartAs = 1): string => `[Unit]
 Description=Aether node
@@ -122,7 +139,7 @@ After=network-online.target
 [Service]
 User=aether
 ExecStartPre=+/bin/sh ${paths.script} bundle
-ExecStart=${aetherdLine(nodeOptions)} ${startedWith(as)}
+ExecStart=${startLine(nodeOptions, as)}
 StateDirectory=aether
 StateDirectoryMode=0700
 TimeoutStartSec=3h

@@ -5,11 +5,11 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, sym
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { inspect } from "node:util";
 import { make as redact, value as reveal } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { JoinFile } from "./join-file.ts";
+import { joinFileText, type JoinFile } from "./join-file.ts";
 import { parseBundleUrl, paths, startScript, unit } from "./start-script.ts";
 import { deriveJoinToken } from "./join-token.ts";
 import { readUserData, userDataFor } from "./user-data.ts";
@@ -56,6 +56,11 @@ describe("user data", () => {
   it("is what 0.2.0 wrote, so that an attempt outlasts an upgrade and an older aetherd can read it", () => {
     const digest = createHash("sha256").update(reveal(userDataFor(joinFile, null)));
     expect(digest.digest("hex")).toBe("583780588480d4da2f4243c78d4e920d98a863b22509369d673bd48333f0d09b");
+  });
+
+  it("of version 2 never changes either", () => {
+    const digest = createHash("sha256").update(reveal(userDataFor(joinFile, null, 2)));
+    expect(digest.digest("hex")).toBe("9d76b51933772213a4804f10b8b8383dfadf84aeabb426bd0c67887375ad3297");
   });
 
   it("shows its join token to nobody but the machine's root", () => {
@@ -201,6 +206,33 @@ describe("the start script", () => {
     ]);
   });
 
+  it.each([
+    ["knows --join", "echo --join --birth", "--join", 2],
+    ["is older", "echo --birth", "--birth", 1],
+    ["does not answer", "false", "--birth", 1],
+  ] as const)("gives an aetherd that %s a join file that it reads", (_, help, option, version) => {
+    const named = { ...joinFile, node: "token" };
+    const node = {
+      path: `${paths.home}/bin/node`,
+      permissions: "0755",
+      content: `#!/bin/sh\ncase $* in *--help) ${help} ;; *) printf '%s\\n' "$@" ;; esac`,
+    };
+    for (const { path, permissions, content } of [...readUserData(userDataFor(named, null, 2)).write_files, node]) {
+      mkdirSync(dirname(root + path), { recursive: true });
+      // Written by another process: a file that a thread of this one has open cannot be run.
+      execFileSync("/bin/sh", ["-c", 'cat >"$0" && chmod "$1" "$0"', root + path, permissions], { input: content });
+    }
+    mkdirSync(root + paths.state, { recursive: true });
+    const env = { PATH: process.env["PATH"], AETHER_ROOT: root };
+    const args = execFileSync("/bin/sh", [root + paths.script, "run"], { env, encoding: "utf8" });
+    const [given, file = ""] = args.trim().split("\n").slice(-2);
+    expect([given, readFileSync(file, "utf8"), statSync(file).mode & 0o777]).toEqual([
+      option,
+      joinFileText(named, version),
+      0o600,
+    ]);
+  });
+
   it("gives up after thirty tries, and has unpacked nothing", async () => {
     answers = [Buffer.from("something else")];
     const { status } = await run(startScript({ url, sha256: "0".repeat(64) }));
@@ -227,7 +259,7 @@ describe("the start script", () => {
   it.skipIf(spawnSync("shellcheck", ["--version"]).status !== 0)(
     "is clean to shellcheck (skipped where it is not installed)",
     () => {
-      const judged = spawnSync("shellcheck", ["-s", "sh", "-"], { input: startScript(bundle), encoding: "utf8" });
+      const judged = spawnSync("shellcheck", ["-s", "sh", "-"], { input: startScript(bundle, "any-release"), encoding: "utf8" });
       expect(judged.stdout).toBe("");
     },
   );

@@ -11,11 +11,15 @@ import { joinFileNames, paths, startScript, unit, type Bundle, type StartAs } fr
 const head = "#cloud-config\n";
 
 /**
- * At most 16 KiB are for all vendors; this is some 4 KiB. The same join file and bundle give the same text, in every release: providers
- * know an attempt by its digest. The join file is of version 1, because the machine's aetherd may be of any release.
+ * At most 16 KiB are for all vendors; this is some 4 KiB. The same arguments give the same text, in every release: providers know an
+ * attempt by its digest. An aetherd of any release joins with either version.
  */
-export const userDataFor = (joinFile: JoinFile, bundle: Bundle | null): Redacted =>
-  userDataOf(cloudConfigFor(joinFile, bundle, 1));
+export const userDataFor = (joinFile: JoinFile, bundle: Bundle | null, version: JoinFileVersion = 1): Redacted =>
+  userDataOf(version === 1 ? cloudConfigFor(joinFile, bundle, 1) : anyReleaseConfig(joinFile, bundle));
+
+/** Version 2, for a machine whose aetherd is not known yet. */
+export const anyReleaseConfig = (joinFile: JoinFile, bundle: Bundle | null): CloudConfig =>
+  cloudConfig("any-release", paths.join, joinFileText(joinFile), bundle);
 
 export const userDataOf = (config: CloudConfig): Redacted => redact(head + ascii(JSON.stringify(config)) + "\n");
 

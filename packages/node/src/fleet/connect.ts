@@ -20,6 +20,7 @@ import { makeBalancer } from "./balancer.ts";
 import { makeCall, placesBeside } from "./calls.ts";
 import type { Cloud } from "./executor.ts";
 import type { CloudConnection, CloudRequest } from "./controller.ts";
+import { withJoinVersion } from "./join-version.ts";
 import { makeOrphanScan } from "./orphan-scan.ts";
 
 export interface ConnectParts extends CloudRequest {
@@ -42,7 +43,7 @@ export async function connectCloud(p: ConnectParts): Promise<CloudConnection | {
   try {
     const issuer = edgeIssuer(() => deriveCa(reveal(secrets.clusterSecret), cluster.name));
     const provider = providerOf({ settings, cluster: cluster.name, env, seams, issuer });
-    const joins = await joinsOf(p, settings, secrets);
+    const joins = withJoinVersion(await joinsOf(p, settings, secrets), p.world);
     return { ...cloudOf(p, settings, provider, joins, paceOf(env)), close: seams.close };
   } catch (error) {
     await seams.close();

@@ -21,6 +21,7 @@ import type { Joins } from "../../enrolment/joins.ts";
 import { EnrolmentFailed, type Enrol } from "../../enrolment/provisioner.ts";
 import { ask, makeCall, placesBeside } from "../calls.ts";
 import type { Cloud, PeriodicTask } from "../executor.ts";
+import { withJoinVersion } from "../join-version.ts";
 import { SteppedLeader } from "./stepped-leader.ts";
 
 /** What a vendor's fake shows of itself. */
@@ -61,7 +62,7 @@ export class FleetWorld {
 
   constructor(vendor: Vendor, joins: Joins, settings: FleetSettings) {
     this.vendor = vendor;
-    this.joins = joins;
+    this.joins = withJoinVersion(joins, this.world);
     this.settings = settings;
     this.#log = makeLog(
       (line) => this.lines.push(line),
