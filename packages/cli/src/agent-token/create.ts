@@ -6,6 +6,7 @@ import { isLoopback, parseAddress } from "@aether/core/kernel/address";
 import { makeToken } from "@aether/node/agent/keys";
 import type { NodeAnswer, NodesAnswer } from "../context/api.ts";
 import { readCredentials } from "../context/credentials.ts";
+import { viewCluster, type MemberView } from "../members/members.ts";
 import { profileOf } from "../node/profile.ts";
 import { withAgents } from "../node/with-agents.ts";
 import type { Run } from "../shell/command.ts";
@@ -26,11 +27,14 @@ export const run: Run = (call, shell) => {
     ttlMs: ttlOf(call.text("ttl") ?? "1h"),
     uses,
   };
-  return withAgents(call, shell, async ({ api, context }) => {
-    const addresses = joinAddresses((await api.call<NodesAnswer>("GET", apiPaths.nodes.list)).nodes);
+  return withAgents(call, shell, async (connection) => {
+    const { api, context } = connection;
+    const { nodes } = await api.call<NodesAnswer>("GET", apiPaths.nodes.list);
     const { text: token, hash } = makeToken(context.cluster.id, (await readCredentials(context)).ca);
     const options = { body: { ...wanted, hash }, idempotencyKey: randomUUID() };
     const { id, expires } = (await api.call<Created>("POST", apiPaths.agentTokens.create, options)).answer;
+    // Asked only now, because the ports for agents open with the first token.
+    const addresses = joinAddresses(nodes, (await viewCluster(connection, shell.home)).members);
     const [first = "HOST:PORT"] = addresses;
     const command = `aether agent join ${first.startsWith("[") ? `'${first}'` : first} --token ${token}`;
     const words = `token ${id} allows ${counted(uses, "join")} until ${momentText(expires)} UTC. On the box:\n\n  ${command}\n`;
@@ -42,11 +46,16 @@ export const run: Run = (call, shell) => {
   });
 };
 
-const isWell = ({ contact, duty }: NodeAnswer): boolean => contact === "reachable" && duty === "on-duty";
+/** Lower is better. The log's contact lags behind a death, and says nothing of the port for agents. */
+function rank({ name, contact, duty }: NodeAnswer, views: readonly MemberView[]): number {
+  const view = views.find((member) => member.name === name);
+  if (typeof view?.agentFault === "string") return 4;
+  return (view?.answers === true ? 0 : 2) + (contact === "reachable" && duty === "on-duty" ? 0 : 1);
+}
 
-const joinAddresses = (members: readonly NodeAnswer[]): readonly string[] =>
+const joinAddresses = (members: readonly NodeAnswer[], views: readonly MemberView[]): readonly string[] =>
   members
-    .toSorted((a, b) => Number(isWell(b)) - Number(isWell(a)))
+    .toSorted((a, b) => rank(a, views) - rank(b, views))
     .flatMap(({ address, left }) => (address === null || left ? [] : [agentAddressOf(address)]));
 
 const unitsMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };

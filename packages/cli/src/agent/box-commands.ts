@@ -19,8 +19,8 @@ export const boxCommands: readonly CommandSpec[] = [
       "Starts the agent and waits until the node is on duty. As root under systemd the agent is a service that survives reboots. " +
       "On a box that has joined it needs no token: it adds the addresses, and starts a stopped agent.",
     examples: [
-      { line: "aether agent join 10.0.0.1:7401 --token @token.txt", about: "" },
-      { line: "aether agent join 10.0.0.9:7401", about: "add a member's address" },
+      { line: "aether agent join 10.0.0.1:8400 --token @token.txt", about: "" },
+      { line: "aether agent join 10.0.0.9:8400", about: "add a member's address" },
       { line: "aether agent join", about: "start a stopped agent" },
     ],
     args: [{ name: "members", about: "HOST:PORT, or several with commas (or AETHER_JOIN)", optional: true }],

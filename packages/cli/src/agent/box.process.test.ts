@@ -101,6 +101,25 @@ it("changes nothing when it is run again, and refuses a second daemon and anothe
   expect(await agent(`join ${address()} --token ${foreign}`, exit.rejected)).toContain("aether agent leave");
 });
 
+it("tells a frozen agent from a stopped one, and names its process", async () => {
+  const { pid } = await box.json<AgentStatus>("agent", "status");
+  process.kill(pid, "SIGSTOP");
+  try {
+    const [status, joined] = await Promise.all([agent("status", exit.notReady), agent("join", exit.failed)]);
+    expect(status).toMatch(/^state +unresponsive$/m);
+    for (const said of [status, joined]) expect(said).toContain(`kill -9 ${pid}`);
+  } finally {
+    process.kill(pid, "SIGCONT");
+  }
+});
+
+it("explains a token without its flag, and a file without its @", async () => {
+  const said = await agent(`join ${address()} ${used}`, exit.usage);
+  expect(said).toContain("--token TOKEN");
+  expect(said).not.toContain(used.slice(-32));
+  expect(await agent(`join ${address()} --token ${box.file}`, exit.usage)).toContain(`--token @${box.file}`);
+});
+
 it("replaces an agent of another version", async () => {
   await kill(first);
   const older = join(box.folder, "older.mjs");
@@ -192,7 +211,9 @@ it("killed and cut off, it starts on its stored view and without a lease", async
 
 it("leaves a cluster that does not answer only by force, and cannot join it", async () => {
   expect(await agent("leave --name second --timeout 100ms", exit.notReady)).toContain("--force");
-  expect(await agent("leave --name second --timeout 100ms --force")).toContain("aether node shutdown second");
+  expect(await agent("leave --name second --timeout 100ms --force")).toContain(
+    "aether node shutdown second --force --reason gone",
+  );
   expect(readdirSync(`${first}-second`)).toEqual(["agent.log"]);
   expect(await agent(`join ${address()} --token ${used} --name second --timeout 500ms`, exit.notReady)).toContain("cannot reach");
 });
@@ -204,7 +225,8 @@ it("does not act on a damaged view, and gets a new one at an address that a pers
   await expect.poll(() => read(first, "agent.log"), { timeout: 30_000 }).toMatch(/view-damaged.*checksum.*\n.*duty=unknown/);
   await h.readdress(h.nodes);
   h.start(h.node("n1"));
-  expect(await agent(`join ${address()} --timeout 90s`)).toContain("is decommissioned");
+  expect(await agent(`join ${address()} --timeout 90s`)).toContain("is drained");
+  expect(await agent("status")).toMatch(/^duty +drained$/m);
   expect(read(first, "agent.json")).toContain(address());
 });
 

@@ -1,7 +1,8 @@
 /** Which agent of this box a command means, and who keeps it running. */
 import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { systemFolder, type AgentFolder } from "@aether/node/agent/folder";
+import { holderOf } from "@aether/cloud/local/lock";
+import { lockName, systemFolder, type AgentFolder } from "@aether/node/agent/folder";
 import { AgentFault, shellWord } from "@aether/node/agent/host";
 import { checkedName } from "@aether/node/agent/join-settings";
 import { agentFolder } from "@aether/node/configuration/agent-folder";
@@ -26,13 +27,23 @@ export interface Box {
 export const boxCommand =
   (run: (box: Box, call: Invocation, shell: Shell) => Promise<number>): Run =>
   async (call, shell) => {
+    let box: Box | undefined;
     try {
-      return await run(await findBox(call, shell), call, shell);
+      box = await findBox(call, shell);
+      return await run(box, call, shell);
     } catch (error) {
       if (!(error instanceof AgentFault)) throw error;
+      const pid = error.kind === "in-use" && box !== undefined ? await lockHolder(box) : null;
+      if (pid !== null) throw new Failure(exit.failed, error.message, busyHint(pid));
       throw new Failure(error.kind === "configuration" ? exit.usage : exit.failed, error.message, error.hint);
     }
   };
+
+/** The process that uses the folder: the agent, or another command. */
+export const lockHolder = async ({ folder }: Box): Promise<number | null> =>
+  (await holderOf(join(folder.path, lockName)))?.pid ?? null;
+
+export const busyHint = (pid: number): string => `try again; if that process hangs, end it first: kill -9 ${pid}`;
 
 export const variable = ({ env }: Shell, name: string): string | undefined => (env[name] === "" ? undefined : env[name]);
 

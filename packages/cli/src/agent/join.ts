@@ -1,6 +1,9 @@
 /** `aether agent join`: the command itself joins, so a refusal leaves nothing running. Then it starts the daemon. */
+import { existsSync } from "node:fs";
 import type { Token } from "@aether/core/agent-protocol/token";
+import { dutyWord } from "@aether/core/node/transitions";
 import { askAgent, type AgentStatus } from "@aether/node/agent/control";
+import { shellWord } from "@aether/node/agent/host";
 import { isFinal } from "@aether/node/agent/join";
 import { joinCluster } from "@aether/node/agent/join-cluster";
 import { checkedAddresses, checkedToken } from "@aether/node/agent/join-settings";
@@ -49,7 +52,8 @@ export const run = boxCommand(async (box, call, shell) => {
       if (typeof status === "string" && changed) throw needsToken(box, { ...identity, ended: status });
       if (typeof status === "string") continue;
       const shown = describeAgent(box, (await box.folder.readIdentity()) ?? identity, status);
-      const words = `node ${identity.name} ${changed ? "has joined" : "had joined already"} and is ${status.duty?.replace("-", " ")}`;
+      const duty = dutyWord(status.duty ?? "joining").replace("-", " ");
+      const words = `node ${identity.name} ${changed ? "has joined" : "had joined already"} and is ${duty}`;
       printResult(call, shell, { ...shown, changed }, shown.unit === null ? words : `${words}; it runs as ${shown.unit}`);
       if (!changed && order.token !== undefined) shell.err("note: the token was not used; a second agent needs another --name\n");
       if (shown.unit === null)
@@ -61,7 +65,10 @@ export const run = boxCommand(async (box, call, shell) => {
 
 async function readToken(call: Invocation, shell: Shell): Promise<Token | undefined> {
   const given = call.text("token") ?? variable(shell, "AETHER_TOKEN");
-  if (given !== undefined && given !== "-" && !given.startsWith("@")) return checkedToken(given);
+  if (given !== undefined && given !== "-" && !given.startsWith("@")) {
+    if (existsSync(given)) throw usage("the token is the name of a file", `to read it: --token @${shellWord(given)}`);
+    return checkedToken(given);
+  }
   const file = given?.replace(/^@/, "") ?? variable(shell, "AETHER_TOKEN_FILE");
   if (file === undefined) return undefined;
   if (file === "-" && shell.inIsTerminal) return checkedToken(await shell.ask("token: "));

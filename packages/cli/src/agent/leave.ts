@@ -42,7 +42,7 @@ export const run = boxCommand(async (box, call, shell) => {
     { name, changed, told: changed && told },
     changed ? words : `no agent has joined in ${box.folder.path}`,
   );
-  if (!told) shell.err(`hint: an operator removes the node: aether node shutdown ${name ?? "NODE"} --force\n`);
+  if (!told) shell.err(`hint: an operator removes the node: aether node shutdown ${name ?? "NODE"} --force --reason gone\n`);
   return exit.done;
 });
 

@@ -1,10 +1,11 @@
 /** `aether agent status`: what the folder and the running agent say. It asks no member. */
+import { dutyWord } from "@aether/core/node/transitions";
 import { askAgent, type AgentStatus } from "@aether/node/agent/control";
 import type { AgentIdentity } from "@aether/node/agent/ports";
 import { exit } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
-import { boxCommand, notJoined, type Box } from "./box.ts";
+import { boxCommand, busyHint, lockHolder, notJoined, type Box } from "./box.ts";
 
 export const endingText = { left: "has left the cluster", revoked: "was revoked" } as const;
 
@@ -12,15 +13,17 @@ export const run = boxCommand(async (box, call, shell) => {
   const status = await askAgent(box.folder.path, { t: "status" });
   const identity = await box.folder.readIdentity();
   if (identity === null ? status === null : (box.name ?? identity.name) !== identity.name) throw notJoined(box);
-  const shown = describeAgent(box, identity, status);
+  const described = describeAgent(box, identity, status);
+  const pid = described.state === "stopped" ? await lockHolder(box) : null;
+  const shown = pid === null ? described : { ...described, state: "unresponsive" as const, pid };
   const rows = {
     node: shown.name,
     state: shown.member === null ? shown.state : `${shown.state} to ${shown.member}`,
     cause: shown.fault,
-    duty: shown.duty,
+    duty: shown.duty && dutyWord(shown.duty),
     view: shown.epoch && `generation ${shown.epoch.generation}, index ${shown.epoch.index}`,
     cluster: shown.clusterId,
-    process: status && `${status.pid}, version ${status.version}`,
+    process: status === null ? (pid?.toString() ?? null) : `${status.pid}, version ${status.version}`,
     folder: shown.dataDir,
     log: box.supervisor.showLog,
     others: box.others.length === 0 ? null : `${box.others.join(", ")} (choose with --name)`,
@@ -36,7 +39,7 @@ export const run = boxCommand(async (box, call, shell) => {
     left: anew,
     revoked: anew,
   };
-  shell.err(`hint: ${hints[shown.state]}\n`);
+  shell.err(`hint: ${shown.state === "unresponsive" ? busyHint(shown.pid) : hints[shown.state]}\n`);
   return exit.notReady;
 });
 

@@ -17,7 +17,7 @@ export function renderAgents({ agents, members }: Pick<ClusterView, "agents" | "
       ? []
       : paint("red", `WAITING FOR ${counted(agents.unreported, "agent")} to report after a recovery; see: aether agent abandon`),
     members.flatMap(({ name, agentFault = null }) =>
-      agentFault === null ? [] : [paint("red", `${name} SERVES NO AGENTS: ${agentFault}`)],
+      agentFault === null ? [] : [paint("red", `${name} SERVES NO AGENTS: ${agentFault}; it tries again every 5 s`)],
     ),
   ];
   return lines

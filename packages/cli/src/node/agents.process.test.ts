@@ -2,9 +2,11 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { signalProcess } from "@aether/cloud/local/process-table";
+import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
 import type { TokenAnswer } from "@aether/core/agent-token/routes";
 import { makeKey } from "@aether/node/agent/keys";
 import { joinTestAgent, startTestAgent } from "@aether/node/testing/test-agent";
@@ -74,6 +76,21 @@ describe("agents, as an operator sees them", { timeout: 120_000 }, () => {
     await operator.dispose();
   });
 
+  it("the line for a box avoids a member whose port for agents is taken", async () => {
+    const first = async () => (await json<StatusView>("cluster status")).members[0];
+    const taken = agentAddressOf((await first())?.address ?? "");
+    const other = createServer((socket) => socket.destroy()).listen(Number(taken.split(":")[1]), "127.0.0.1");
+    try {
+      await once(other, "listening");
+      await says("agent token create");
+      await expect.poll(async () => (await first())?.agentFault, patiently).toContain("EADDRINUSE");
+      expect(await says("agent token create --command")).not.toContain(taken);
+    } finally {
+      other.close();
+    }
+    await expect.poll(async () => (await first())?.agentFault, patiently).toBeNull();
+  });
+
   it("boxes join with a token, and get its profile", async () => {
     token = await json<Token>("agent token create --uses 9 --ttl 7d --class gpu --label rack=r7 --max-memory 2GiB");
     expect((token.expires - Date.now()) / 86_400_000).toBeCloseTo(7);
@@ -99,6 +116,11 @@ describe("agents, as an operator sees them", { timeout: 120_000 }, () => {
     );
     expect(await names("--label url=a=b&c- --class gpu")).toEqual(["web"]);
     expect(await says("history node/web")).toContain("AgentLabelled web  class=gpu pool=edge");
+  });
+
+  it("wrong input is named as it was typed", async () => {
+    expect(await says("agent token create --class GPU", exit.usage)).toContain('--class "GPU": expected');
+    expect(await says("node list --label rack!=r7", exit.usage)).toContain("KEY=VALUE");
   });
 
   it("what an agent says is checked, and stays text", async () => {

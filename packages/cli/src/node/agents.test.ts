@@ -100,6 +100,15 @@ it("limits are read with their units", () => {
   for (const text of ["16", "", "-1G", "1,5G", "99PiB"]) expect(() => limit("max-memory", text)).toThrow("not an amount");
 });
 
+it("the drain of a suspected agent says what it waits for", async () => {
+  const api = {
+    call: async () => ({ name: "db", member: 0, duty: "draining", agent: { contact: "suspected" } }),
+  } as unknown as Api;
+  await expect(drain(api, "db", { reason: "", detached: false, withinMs: 0, say: () => undefined })).rejects.toThrow(
+    "its agent is silent",
+  );
+});
+
 it("the drain of a lost agent ends at once, with the way out", async () => {
   const api = { call: async () => ({ name: "db", member: 0, duty: "draining", agent: { contact: "lost" } }) } as unknown as Api;
   const drained = drain(api, "db", { reason: "", detached: false, withinMs: 1_000, say: () => undefined });

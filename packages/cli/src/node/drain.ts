@@ -48,7 +48,8 @@ export async function drain(api: Api, name: string, wish: DrainWish): Promise<st
     if (node === null) throw new Failure(exit.notFound, `${name} is gone`, `aether history node/${name}`);
     if (node.duty === "draining") refuseSilentAgent(node);
     if (node.duty === "decommissioned" || node.duty === "draining") {
-      return node.duty === "draining" ? { waiting: `${name} is draining` } : { ready: node.duty };
+      const why = node.agent?.contact === "suspected" ? ", and its agent is silent" : "";
+      return node.duty === "draining" ? { waiting: `${name} is draining${why}` } : { ready: node.duty };
     }
     throw new Failure(
       exit.rejected,

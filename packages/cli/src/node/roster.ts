@@ -4,6 +4,7 @@ import { isListed, type NodeFilter } from "@aether/core/roster/filter";
 import type { Api, NodeAnswer, NodesAnswer } from "../context/api.ts";
 import { allItems, type ListRoute } from "../context/list-items.ts";
 import type { Invocation } from "../shell/command.ts";
+import { usage } from "../shell/failure.ts";
 
 export const nodesRoute: ListRoute<NodeAnswer> = { path: apiPaths.nodes.list, name: "nodes", idOf: ({ name }) => name };
 
@@ -17,8 +18,17 @@ export const filterOf = (call: Invocation, role: string): NodeFilter => ({
   class: call.text("class"),
   pool: call.text("pool"),
   contact: call.text("contact"),
-  labels: call.texts("label"),
+  labels: call.texts("label").map(checkedSelector),
 });
+
+/** A selector such as `rack!=r7` would silently match nothing. */
+function checkedSelector(word: string): string {
+  if (/^[a-z0-9._/-]+(?:=|$)/.test(word)) return word;
+  throw usage(
+    `--label ${JSON.stringify(word)}: no label can have this key`,
+    "write KEY or KEY=VALUE with a lower-case key; repeat --label for several",
+  );
+}
 
 export async function readNodes(api: Api, filter: NodeFilter, stale = false): Promise<NodesAnswer> {
   const { labels, ...where } = filter;

@@ -13,7 +13,13 @@ export async function withAgents<A>(call: Invocation, shell: Shell, use: (connec
     if (!(error instanceof Failure)) throw error;
     if (error.reason === "invalid") {
       const help = ["aether", ...call.command.path, "--help"].join(" ");
-      throw usage(error.message.replace(/^the request's \w+: field /, ""), `see: ${help}`);
+      const message = error.message
+        .replace(/^the request's \w+: field /, "")
+        .replace(
+          /^"(class|pool|name|uses)"/,
+          (_field, flag: string) => `--${flag} ${JSON.stringify(flag === "uses" ? call.integer(flag) : call.text(flag))}`,
+        );
+      throw usage(message, `see: ${help}`);
     }
     if (error.reason === "feature_level")
       throw new Failure(error.code, `agents need feature level ${agentLevelFirst}, and this cluster is below it`, error.hint);

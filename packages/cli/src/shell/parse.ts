@@ -207,6 +207,8 @@ function readArgs(command: CommandSpec, loose: readonly string[]): Record<string
   }
   const extra = loose[command.args.length];
   if (extra !== undefined && command.args.at(-1)?.many !== true) {
+    if (extra.startsWith("aether1.") && command.flags.some(({ name }) => name === "token"))
+      throw usage(`${line} takes the token as a flag`, "write --token TOKEN");
     const takes =
       command.args.length === 0 ? "no argument" : command.args.map((argument) => argument.name.toUpperCase()).join(" ");
     throw usage(`${line} takes ${takes}: what is ${JSON.stringify(extra)} for?`, `see: ${line} --help`);

@@ -37,6 +37,13 @@ export async function takeLock(path: string, purpose: string, waitMs: number): P
 
 export const isLock = (taken: Lock | Holder): taken is Lock => "release" in taken;
 
+/** Who holds the lock now, without taking it. */
+export const holderOf = (path: string): Promise<Holder | null> =>
+  otherHolder(path, "").catch((error: unknown) => {
+    if (errnoOf(error) === "ENOENT") return null;
+    throw error;
+  });
+
 async function announce(path: string, name: string): Promise<void> {
   for (let tries = 0; ; tries++) {
     try {

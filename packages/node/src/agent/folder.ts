@@ -1,12 +1,13 @@
 /** An agent's data folder: docs/internals/files.md. Only the holder of the lock writes. */
 import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
-import { chmod, mkdir, readdir, readFile, rm } from "node:fs/promises";
+import { chmod, readdir, readFile, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { AgentFault, shellWord, type AgentDisk } from "./host.ts";
 import { makeKey } from "./keys.ts";
 import type { AgentIdentity, View } from "./ports.ts";
 
 export const systemFolder = "/var/lib/aether-agent";
+export const lockName = "agent.lock";
 
 const format = 1;
 const files = { identity: "agent.json", key: "agent.key", view: "view.json" };
@@ -22,10 +23,7 @@ export class AgentFolder {
 
   /** Makes the folder if it is missing, and holds its lock during `work`. */
   async locked<T>(work: () => Promise<T>): Promise<T> {
-    await mkdir(this.path, { recursive: true, mode: 0o700 });
-    // A folder with other content, such as /tmp, is not ours to close.
-    if ((await readdir(this.path)).length === 0) await chmod(this.path, 0o700);
-    const lock = await this.#disk.takeLock(join(this.path, "agent.lock"));
+    const lock = await this.#disk.takeLock(join(this.path, lockName));
     if ("pid" in lock)
       throw new AgentFault(
         "in-use",
@@ -33,6 +31,8 @@ export class AgentFolder {
         "stop it, or choose another folder with --data-dir",
       );
     try {
+      // A folder with other content, such as /tmp, is not ours to close.
+      if ((await readdir(this.path)).every((name) => name === lockName)) await chmod(this.path, 0o700);
       return await work();
     } finally {
       await lock.release();

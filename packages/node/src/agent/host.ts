@@ -11,7 +11,7 @@ export interface AgentHost {
 export interface AgentDisk {
   /** Replaces a file whole, with mode 0600. */
   readonly writeDurably: (path: string, text: string) => Promise<void>;
-  /** The lock, or who holds it. */
+  /** The lock, or who holds it. Makes the missing folders above it, with mode 0700. */
   readonly takeLock: (path: string) => Promise<{ release(): Promise<void> } | { readonly pid: number }>;
 }
 

@@ -21,7 +21,7 @@ export function checkedAddresses(text: string): readonly string[] {
   throw new AgentFault(
     "configuration",
     `${shown(wrong)} is not HOST:PORT`,
-    "name a member, for example 10.0.0.1:7401 or [fd00::1]:7401",
+    "name a member, for example 10.0.0.1:8400 or [fd00::1]:8400",
   );
 }
 
