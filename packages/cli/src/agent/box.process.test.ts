@@ -151,6 +151,9 @@ it("says what is wrong with a token or a name, and starts nothing", async () => 
     expect(said).not.toContain(text.slice(-32));
   }
   expect(daemon(deep, { AETHER_JOIN: address(), AETHER_TOKEN: used }).status).toBe(74);
+  const file = join(box.folder, "used.txt");
+  writeFileSync(file, `\uFEFF${used}\r\n`, "utf16le");
+  expect(daemon(deep, { AETHER_JOIN: address(), AETHER_TOKEN_FILE: file }).status).toBe(74);
   expect(daemon(deep).status).toBe(2);
   expect(readdirSync(deep)).toEqual(["agent.key"]);
 });

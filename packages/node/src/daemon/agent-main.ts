@@ -1,6 +1,7 @@
 /** `aetherd agent`: from command line and environment to a running agent and its exit code. */
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { decodeText } from "@aether/core/text/decode-text";
 import { systemFolder, type AgentFolder } from "../agent/folder.ts";
 import { AgentFault } from "../agent/host.ts";
 import { checkedAddresses, checkedName, checkedToken, type JoinSettings } from "../agent/join-settings.ts";
@@ -14,7 +15,7 @@ import { version } from "../process/version.ts";
 const usage = `aetherd agent: makes this box a node of a cluster
 
 Examples:
-  AETHER_JOIN=10.0.0.1:7401 AETHER_TOKEN_FILE=token.txt aetherd agent
+  AETHER_JOIN=10.0.0.1:8400 AETHER_TOKEN_FILE=token.txt aetherd agent
   aetherd agent --data-dir /srv/agent
 
 Options:
@@ -80,8 +81,16 @@ function joinSettings(folder: AgentFolder, addresses: readonly string[], env: No
 }
 
 function tokenIn(file: string | undefined): string | undefined {
+  if (file === undefined) return undefined;
+  const decoded = decodeText(readTokenFile(file));
+  if ("text" in decoded) return decoded.text;
+  const { message, remedy } = decoded.fault;
+  throw new AgentFault("configuration", `cannot read the file that AETHER_TOKEN_FILE names: ${message}`, remedy);
+}
+
+function readTokenFile(file: string): Uint8Array {
   try {
-    return file === undefined ? undefined : readFileSync(file, "utf8");
+    return readFileSync(file);
   } catch (error) {
     const message = `cannot read the file that AETHER_TOKEN_FILE names: ${(error as NodeJS.ErrnoException).code}`;
     throw new AgentFault("configuration", message, "check its path and its owner");
