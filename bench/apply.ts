@@ -145,7 +145,7 @@ async function report(name: string, run: () => Promise<number>): Promise<void> {
   console.log(`${name.padEnd(44)} ${median}/s (${low} to ${high})`);
 }
 
-interface Life {
+interface LoneRun {
   readonly openMs: number;
   readonly openCpuMs: number;
   readonly applied: number;
@@ -155,18 +155,18 @@ interface Life {
   readonly heap: readonly number[];
 }
 
-async function life(dir: string, ...more: string[]): Promise<Life> {
-  const script = join(import.meta.dirname, "lone-life.ts");
+async function runAlone(dir: string, ...more: string[]): Promise<LoneRun> {
+  const script = join(import.meta.dirname, "lone-run.ts");
   const args = [...process.execArgv, script, "--dir", dir, "--events", String(events), "--rows", String(rows), ...more];
-  return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout) as Life;
+  return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout) as LoneRun;
 }
 
 await report(`replay of ${events.toLocaleString("en")} events`, replayRate);
 await report("apply with the flush", applyRate);
 await report("submit to answer, with the flush", submitRate);
 await withFolder(async (dir) => {
-  const first = await life(dir);
-  const again = await life(dir, "--again");
+  const first = await runAlone(dir);
+  const again = await runAlone(dir, "--again");
   if (again.applied !== events) throw new Error(`the store was opened at ${again.applied}, not at ${events}`);
   const [used, total, external] = first.heap;
   console.log(`after ${events.toLocaleString("en")} events over ${rows.toLocaleString("en")} rows:`);

@@ -23,7 +23,7 @@ const roundsMax = 3;
 const roomOf = 100;
 
 /** One line of bench/lone-backup.ts. */
-interface LoneLife {
+interface LoneRun {
   readonly first: { readonly ms: number; readonly cpuMs: number; readonly bytes: number; readonly turnMsP99: number };
   readonly took: readonly number[];
   readonly cpu: readonly number[];
@@ -42,17 +42,17 @@ export async function measureBackup(stage: Stage): Promise<BackupData> {
       for (const side of incremental) {
         const dir = mkdtempSync(join(folder, "lone-"));
         const stream = join(dir, "stream");
-        const life = await live(dir, side.rows, quick ? 20 : 60, ["--stream", stream]);
-        side.ms.push(median(life.took));
-        side.cpuMs.push(median(life.cpu));
-        say(`${side.rows} rows: first ${life.first.ms} ms, then ${median(life.took)} ms for ${changes} changes`);
+        const result = await runAlone(dir, side.rows, quick ? 20 : 60, ["--stream", stream]);
+        side.ms.push(median(result.took));
+        side.cpuMs.push(median(result.cpu));
+        say(`${side.rows} rows: first ${result.first.ms} ms, then ${median(result.took)} ms for ${changes} changes`);
         if (side.rows === rows) {
-          first.ms.push(life.first.ms);
-          first.cpuMs.push(life.first.cpuMs);
-          first.bytes.push(life.first.bytes);
+          first.ms.push(result.first.ms);
+          first.cpuMs.push(result.first.cpuMs);
+          first.bytes.push(result.first.bytes);
           first.fastImportMs.push(await fastImport(dir, stream));
           if (round === 0) first.addCommitMs.push(await addAndCommit(dir));
-          const paced = await live(mkdtempSync(join(folder, "lone-")), rows, 0, ["--paced"]);
+          const paced = await runAlone(mkdtempSync(join(folder, "lone-")), rows, 0, ["--paced"]);
           first.pacedMs.push(paced.first.ms);
           say(`at its own pace ${paced.first.ms} ms; git fast-import ${first.fastImportMs.at(-1)} ms`);
         }
@@ -69,12 +69,12 @@ export async function measureBackup(stage: Stage): Promise<BackupData> {
 
 /** Makes a repository with one backup of so many rows: `backup.git` in the folder. */
 export async function lone(dir: string, rows: number): Promise<void> {
-  await live(dir, rows, 0, []);
+  await runAlone(dir, rows, 0, []);
 }
 
-async function live(dir: string, rows: number, incrementals: number, more: readonly string[]): Promise<LoneLife> {
+async function runAlone(dir: string, rows: number, incrementals: number, more: readonly string[]): Promise<LoneRun> {
   const args = ["--dir", dir, "--rows", `${rows}`, "--incrementals", `${incrementals}`, "--changes", `${changes}`, ...more];
-  return JSON.parse(await run(process.execPath, [...daemonNodeOptions, program, ...args])) as LoneLife;
+  return JSON.parse(await run(process.execPath, [...daemonNodeOptions, program, ...args])) as LoneRun;
 }
 
 /** What the program said. Rejects when it fails. `input`: a file. */
@@ -120,7 +120,7 @@ async function addAndCommit(dir: string): Promise<number> {
 
 /** After many backups, packed as the leader packs them: its bytes, and those that git makes of a clone. */
 async function sizes(dir: string, rows: number, backups: number): Promise<BackupData["repository"]> {
-  const life = await live(dir, rows, backups, []);
+  const result = await runAlone(dir, rows, backups, []);
   const [ours, clone] = [join(dir, "backup.git"), join(dir, "clone.git")];
   const complaints = await run("git", ["-C", ours, "fsck", "--strict", "--no-dangling"]);
   if (complaints !== "") throw new Error(`git says of the repository: ${complaints.slice(0, 500)}`);
@@ -128,9 +128,9 @@ async function sizes(dir: string, rows: number, backups: number): Promise<Backup
   await run("git", ["-C", clone, "gc", "--quiet", "--prune=now"]);
   const [bytes, gcBytes] = [packBytes(ours), packBytes(clone)];
   say(
-    `after ${backups} backups: ${bytes} bytes, ${gcBytes} after git gc; ${life.packing.count} times packed, ${life.packing.ms} ms`,
+    `after ${backups} backups: ${bytes} bytes, ${gcBytes} after git gc; ${result.packing.count} times packed, ${result.packing.ms} ms`,
   );
-  return { rows, backups, bytes, gcBytes, packed: life.packing.count, packedMs: life.packing.ms, p50Ms: median(life.took) };
+  return { rows, backups, bytes, gcBytes, packed: result.packing.count, packedMs: result.packing.ms, p50Ms: median(result.took) };
 }
 
 const packBytes = (repository: string): number => {

@@ -5,7 +5,7 @@ import { carries, clusterLabels, labelKeys } from "./labels.ts";
 import type { InstanceSpec, Labels } from "./provider.ts";
 
 /**
- * What speaks against it, or null: only what its labels prove to be ours, of this attempt and the same wish is adopted. `what`
+ * What speaks against it, or null: only what its labels prove to be ours, of this attempt and the same request is adopted. `what`
  * names the thing to people, "server 17".
  */
 export function adoptionFault(labels: Labels, spec: InstanceSpec, what: string): Without<"provider" | "op"> | null {

@@ -81,7 +81,7 @@ describe("AWS", () => {
     expect(world.fake.living()).toHaveLength(1);
   });
 
-  it("refuses another wish under a token that is taken, where lists do not show the first yet", async () => {
+  it("refuses another spec under a token that is taken, where lists do not show the first yet", async () => {
     await run(provider.compute.ensure(awsSpec("n1")));
     const other = awsSpec("n1", { userData: redact("#cloud-config\n") });
     expect(await failure(provider.compute.ensure(other))).toMatchObject({
@@ -231,12 +231,12 @@ describe("AWS", () => {
   it("starts the newest of Debian's own images for the size's processor, where no AMI is named", async () => {
     const { machine, ...spec } = awsSpec("n1");
     if (machine === undefined) throw new Error("a cloud's spec has a machine");
-    const wish = { ...spec, machine: { ...machine, image: "debian-12" } };
-    const { instance } = await run(provider.compute.ensure(wish));
+    const desired = { ...spec, machine: { ...machine, image: "debian-12" } };
+    const { instance } = await run(provider.compute.ensure(desired));
     expect(inside(instance).image).toBe(newestDebian);
     world.clock.advance(60_000);
     const calls = world.fake.calls.length;
-    expect((await run(provider.compute.ensure(wish))).instance.id).toBe(instance.id);
+    expect((await run(provider.compute.ensure(desired))).instance.id).toBe(instance.id);
     expect(world.fake.calls.slice(calls)).toEqual(["DescribeInstances"]);
     const other = await failure(provider.compute.ensure(awsSpec("n2", { machine: { ...machine, image: "ubuntu" } })));
     expect(other).toMatchObject({ _tag: "Invalid", message: expect.stringContaining("debian-12") as string });
@@ -252,19 +252,19 @@ describe("AWS", () => {
       return undefined;
     });
     const networks = ["subnet-1b2c3d4e"];
-    const wish = {
+    const desired = {
       ...machine,
       networks,
       zone: "eu-central-1b",
       spot: true,
       identity: "arn:aws:iam::123456789012:instance-profile/aether",
     };
-    expect((await run(client.compute.ensure({ ...spec, machine: wish }))).instance.zone).toBe("eu-central-1b");
+    expect((await run(client.compute.ensure({ ...spec, machine: desired }))).instance.zone).toBe("eu-central-1b");
     const params = Object.fromEntries(new URLSearchParams(form));
     expect(params).toMatchObject({
       "InstanceMarketOptions.MarketType": "spot",
       "Placement.AvailabilityZone": "eu-central-1b",
-      "IamInstanceProfile.Arn": wish.identity,
+      "IamInstanceProfile.Arn": desired.identity,
     });
   });
 

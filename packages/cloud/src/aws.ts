@@ -15,10 +15,10 @@ import { makeSecrets } from "./aws/secrets.ts";
 import { makeServices, type ServiceSeams } from "./aws/services.ts";
 import { asEffect } from "./failure.ts";
 import { clusterLabels, labelKeys } from "./labels.ts";
-import type { JudgedMachine, PreflightWish } from "./preflight.ts";
+import type { JudgedMachine, PreflightRequest } from "./preflight.ts";
 import type { CloudProvider, Instance, Peer } from "./provider.ts";
 
-export interface AwsOptions extends PreflightWish<JudgedMachine> {
+export interface AwsOptions extends PreflightRequest<JudgedMachine> {
   readonly cluster: string;
   readonly region: string;
   /** The only one in which anything is done, twelve digits; any when it is absent. */

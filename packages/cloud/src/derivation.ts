@@ -13,7 +13,7 @@ import type { InstanceSpec, Labels, OpKey } from "./provider.ts";
  */
 export const instanceName = (key: OpKey): string => `${key.cluster}-${key.node}`;
 
-/** Tells two wishes for one node apart, 40 hex digits. Labels that change later are not compared again; this is what was asked first. */
+/** Tells two requests for one node apart, 40 hex digits. Labels that change later are not compared again; this is what was asked first. */
 export const specDigest = (spec: InstanceSpec): string =>
   createHash("sha256")
     .update(
@@ -68,7 +68,7 @@ export const bookedLabels = (spec: InstanceSpec): Labels => ({
   [bookKeys.port]: portOf(spec) ?? "",
 });
 
-/** What is wrong with a wish for an instance in a cloud, or null. */
+/** What is wrong with a request for an instance in a cloud, or null. */
 export function cloudSpecFault(spec: InstanceSpec, userDataBytesMax: number): string | null {
   const { key, labels } = spec;
   if (key.node !== spec.name) return `the key names node ${key.node}, the spec ${spec.name}`;

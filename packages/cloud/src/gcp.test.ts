@@ -3,7 +3,7 @@ import { flip, runPromise, type Effect } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { createRequestId, uuidV5 } from "./gcp/request-id.ts";
-import { imagePath } from "./gcp/wish.ts";
+import { imagePath } from "./gcp/desired-instance.ts";
 import { clusterLabels, nodeLabels } from "./labels.ts";
 import type { CloudError, CloudProvider, Instance, InstanceId, MachineSpec } from "./provider.ts";
 import { sweepInstances } from "./sweep.ts";
@@ -50,7 +50,7 @@ describe("GCP", () => {
   const vmOf = (instance: Instance) => world.fake.machines.get(...placeOf(instance));
   const calls = (name: string): number => world.fake.calls.filter((call) => call === name).length;
 
-  it("sends labels, user data and the wish's digest in the create call itself, under the node's own name", async () => {
+  it("sends labels, user data and the spec's digest in the create call itself, under the node's own name", async () => {
     const vm = vmOf(await made("n1"));
     expect(vm).toMatchObject({ name: "conform-n1", zone: first });
     expect(vm.userData).toContain(ticket);

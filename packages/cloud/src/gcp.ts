@@ -21,10 +21,10 @@ import type { RateLimiter, RateLimits } from "./http/rate-limiter.ts";
 import type { RetryPolicy } from "./http/retry.ts";
 import type { Transport } from "./http/transport.ts";
 import { clusterLabels, labelKeys } from "./labels.ts";
-import type { PreflightWish } from "./preflight.ts";
+import type { PreflightRequest } from "./preflight.ts";
 import type { CloudProvider, Instance, Peer } from "./provider.ts";
 
-export interface GcpOptions extends PreflightWish<WantedMachine> {
+export interface GcpOptions extends PreflightRequest<WantedMachine> {
   readonly cluster: string;
   /** "europe-west1". Outages of others do not matter. */
   readonly region: string;

@@ -48,7 +48,7 @@ describe("Hetzner", () => {
     return server;
   };
 
-  it("sends labels, user data and the wish's digest in the create call itself, under the node's own name", async () => {
+  it("sends labels, user data and the spec's digest in the create call itself, under the node's own name", async () => {
     const server = serverOf(await made("n1"));
     expect(server.name).toBe("conform-n1");
     expect(server.userData).toContain(ticket);

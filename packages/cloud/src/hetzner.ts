@@ -20,11 +20,11 @@ import type { RetryPolicy } from "./http/retry.ts";
 import { bearer } from "./http/signer.ts";
 import type { Transport } from "./http/transport.ts";
 import { clusterLabels, labelKeys } from "./labels.ts";
-import type { JudgedMachine, PreflightWish } from "./preflight.ts";
+import type { JudgedMachine, PreflightRequest } from "./preflight.ts";
 import type { CloudProvider, Instance, Peer } from "./provider.ts";
 import { envSecrets } from "./secrets/env-secrets.ts";
 
-export interface HetznerOptions extends PreflightWish<JudgedMachine> {
+export interface HetznerOptions extends PreflightRequest<JudgedMachine> {
   readonly cluster: string;
   /** A location of the vendor's, "fsn1", for what names no zone. */
   readonly region: string;

@@ -11,14 +11,14 @@ import { neededActions } from "./azure/preflight.ts";
 import type { HttpRequest } from "./http/transport.ts";
 import type { CloudProvider, InstanceSpec, MachineSpec } from "./provider.ts";
 import { azureModel, pagingNames } from "./testing/azure/fake.ts";
-import { azureSpec, curiousWishes as curiousWishesOfAzure, makeAzureWorld } from "./testing/azure/world.ts";
+import { azureSpec, preflightCases as azurePreflightCases, makeAzureWorld } from "./testing/azure/world.ts";
 import { checkRequest } from "./testing/openapi-check.ts";
 import { actionOf, serviceOf } from "./testing/aws/front.ts";
 import { awsSpec, makeAwsWorld } from "./testing/aws/world.ts";
 import { conformance, type CloudWorld } from "./testing/conformance.ts";
 import { edgeConformance, type EdgeWorld } from "./testing/edge-conformance.ts";
 import { checkGcpRequest, seenRequest } from "./testing/gcp/model.ts";
-import { curiousWishes, gcpSpec, makeGcpWorld, placeOf } from "./testing/gcp/world.ts";
+import { preflightCases, gcpSpec, makeGcpWorld, placeOf } from "./testing/gcp/world.ts";
 import { makeHetznerWorld, networked } from "./testing/hetzner/world.ts";
 import type { FaultPlan } from "./testing/http-fake.ts";
 
@@ -51,7 +51,11 @@ class Recorder {
 }
 
 /** A machine with everything, looked for, made and deleted. */
-async function richLife({ compute, preflight }: CloudProvider, spec: InstanceSpec, extra: Partial<MachineSpec>): Promise<void> {
+async function richLifecycle(
+  { compute, preflight }: CloudProvider,
+  spec: InstanceSpec,
+  extra: Partial<MachineSpec>,
+): Promise<void> {
   const { machine } = spec;
   if (machine === undefined) throw new Error("a cloud's spec has a machine");
   await runPromise(preflight);
@@ -100,7 +104,7 @@ describe("the policy for AWS", () => {
       if (machine === undefined) throw new Error("awsSpec has a machine");
       return makeAwsWorld().client(recorder.plan, { machine: { ...machine, ...other } });
     });
-    for (const client of clients) await richLife(client, awsSpec("n1"), rich);
+    for (const client of clients) await richLifecycle(client, awsSpec("n1"), rich);
     const needed = [...recorder.calls].flatMap((call) => [call, ...(implied[call] ?? [])]).filter((call) => !free.has(call));
     expect(statements.every(({ Effect }) => Effect === "Allow")).toBe(true);
     expect(sorted(new Set(statements.flatMap(({ Action }) => Action)))).toEqual(sorted(new Set(needed)));
@@ -181,8 +185,8 @@ describe("the role for GCP", () => {
   it("allows what the provider asks, and nothing else", async () => {
     const world = makeGcpWorld();
     const extra = { identity: "aether-node@fleet-production.iam.gserviceaccount.com", spot: true, firewalls: ["aether"] };
-    await richLife(world.client(recorder.plan), gcpSpec("n1"), extra);
-    for (const wish of curiousWishes) await runPromise(world.client(recorder.plan, wish).preflight);
+    await richLifecycle(world.client(recorder.plan), gcpSpec("n1"), extra);
+    for (const options of preflightCases) await runPromise(world.client(recorder.plan, options).preflight);
     // A person has suspended it, and Aether starts it.
     const { compute } = world.client(recorder.plan);
     const { instance: asleep } = await runPromise(compute.ensure(gcpSpec("n2")));
@@ -276,10 +280,10 @@ describe("the role for Azure", () => {
 
   it("allows what the provider asks, and nothing else", async () => {
     const world = makeAzureWorld();
-    for (const wish of curiousWishesOfAzure) await runPromise(world.client(recorder.plan, wish).preflight);
-    await richLife(world.client(recorder.plan), azureSpec("n1"), { zone: "2", spot: true, identity: "aether-node" });
+    for (const options of azurePreflightCases) await runPromise(world.client(recorder.plan, options).preflight);
+    await richLifecycle(world.client(recorder.plan), azureSpec("n1"), { zone: "2", spot: true, identity: "aether-node" });
     const unseen = makeAzureWorld({ showsMaking: false });
-    await richLife(unseen.client(recorder.plan), azureSpec("n1"), {});
+    await richLifecycle(unseen.client(recorder.plan), azureSpec("n1"), {});
     const needed = new Set([...recorder.calls].flatMap(actionsOf));
     const role = JSON.parse(blockOf(pageOf("azure"), "json")) as Role;
     expect(sorted([...role.Actions, ...role.DataActions])).toEqual(sorted(needed));

@@ -8,7 +8,7 @@ import type { MachineSpec, PreflightCheck, Verdict } from "./provider.ts";
 export type JudgedMachine = Pick<MachineSpec, "size" | "image"> & Partial<MachineSpec>;
 
 /** What a provider is told of the machines that its preflight judges; part of its options. */
-export interface PreflightWish<Machine> {
+export interface PreflightRequest<Machine> {
   /** The first one that the cluster asks for. */
   readonly machine: Machine;
   /** Every one that it may ask for, `machine` first; `machine` alone when absent. */

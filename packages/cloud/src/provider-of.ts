@@ -16,7 +16,7 @@ import type { RetryPolicy } from "./http/retry.ts";
 import type { Transport } from "./http/transport.ts";
 import { makeUndiciTransport } from "./http/undici-transport.ts";
 import { machineOf, machinesOf, zonesOf } from "./machine.ts";
-import type { PreflightWish } from "./preflight.ts";
+import type { PreflightRequest } from "./preflight.ts";
 import type { CloudProvider, MachineSpec } from "./provider.ts";
 
 /** What providers are given of the world outside. One for each process: its accounts share their limits. */
@@ -28,7 +28,7 @@ export interface CloudSeams {
   readonly retry?: RetryPolicy;
 }
 
-export interface ProviderWish {
+export interface ProviderOptions {
   readonly settings: CloudSettings;
   /** Its name; only instances of this cluster are made. */
   readonly cluster: string;
@@ -75,14 +75,14 @@ function paced(pace: number): Clock {
 }
 
 /** Nothing is sent until an effect runs. Throws a CloudFailure: Auth without credentials, Invalid for an endpoint that cannot be. */
-export function providerOf(wish: ProviderWish): CloudProvider {
-  const { settings, count = 1 } = wish;
+export function providerOf(options: ProviderOptions): CloudProvider {
+  const { settings, count = 1 } = options;
   const [zone = settings.region] = zonesOf(settings);
   const machine = machineOf(settings, { zone, size: settings.instanceType });
-  return makers[settings.provider](wish, { machine, machines: machinesOf(settings), count, nodePort: settings.nodePort });
+  return makers[settings.provider](options, { machine, machines: machinesOf(settings), count, nodePort: settings.nodePort });
 }
 
-type Maker = (wish: ProviderWish, judged: PreflightWish<MachineSpec>) => CloudProvider;
+type Maker = (options: ProviderOptions, judged: PreflightRequest<MachineSpec>) => CloudProvider;
 
 const makers: Readonly<Record<CloudSettings["provider"], Maker>> = {
   hetzner: ({ settings, cluster, env, seams, issuer }, judged) => {

@@ -37,7 +37,7 @@ export interface CloudErrorContext {
 }
 
 export type CloudError =
-  /** Asked too often; nothing was done. retryAfter is the vendor's own wish, where it has one. */
+  /** Asked too often; nothing was done. retryAfter is the delay that the vendor asks for, if any. */
   | ({ readonly _tag: "Throttled"; readonly retryAfter?: Duration } & CloudErrorContext)
   /** Time, a reset, a 5xx. With maybeApplied the caller must look before it tries a create again. */
   | ({ readonly _tag: "Transient"; readonly maybeApplied: boolean } & CloudErrorContext)

@@ -55,7 +55,7 @@ function bent(fake: VendorFake, bend: (request: HttpRequest, response: HttpRespo
 }
 
 const isToken = ({ url }: HttpRequest): boolean => url.pathname.endsWith("/token");
-const life = async ({ compute, discovery, preflight }: CloudProvider, spec: InstanceSpec): Promise<void> => {
+const lifecycle = async ({ compute, discovery, preflight }: CloudProvider, spec: InstanceSpec): Promise<void> => {
   await runPromise(preflight);
   const { instance } = await runPromise(compute.ensure(spec));
   await runPromise(compute.awaitState(instance.id, ["running"], seconds(600)));
@@ -68,7 +68,7 @@ describe.each(Object.entries(subjects))("%s", (_, { make, spec, vendor, refusal 
   it("speaks only with its vendor, over TLS but to metadata, and shows its credentials to nobody else", async () => {
     const world = make();
     const asked: URL[] = [];
-    await life(
+    await lifecycle(
       world.client((request) => void asked.push(request.url)),
       spec("n1"),
     );
@@ -113,8 +113,8 @@ describe.each(Object.entries(subjects))("%s", (_, { make, spec, vendor, refusal 
       sent.push(whole);
       return { status: 400, headers: { "content-type": "application/json" }, body: Buffer.from(refusal(whole)) };
     });
-    const wish = { ...spec("n1"), userData: redact(`#cloud-config\n{"ticket": "${planted}"}\n`) };
-    const failure = await runPromise(flip(world.client().compute.ensure(wish)));
+    const desired = { ...spec("n1"), userData: redact(`#cloud-config\n{"ticket": "${planted}"}\n`) };
+    const failure = await runPromise(flip(world.client().compute.ensure(desired)));
     expect(failure).toMatchObject({ _tag: "Invalid", message: expect.stringContaining("<redacted>") as string });
     const all = JSON.stringify(failure);
     expect(all).not.toContain(planted);
@@ -122,8 +122,8 @@ describe.each(Object.entries(subjects))("%s", (_, { make, spec, vendor, refusal 
     expect(sent.join(" ")).toMatch(new RegExp(`${planted}|${encoded.slice(30, 50)}`));
     const bearer = /Bearer ([\w.~+/=-]+)/.exec(sent.join(" "))?.[1];
     if (bearer !== undefined) expect(all).not.toContain(bearer);
-    expect(JSON.stringify(wish)).not.toContain(planted);
-    expect(reveal(wish.userData)).toContain(planted);
+    expect(JSON.stringify(desired)).not.toContain(planted);
+    expect(reveal(desired.userData)).toContain(planted);
   });
 
   it("lets no name or label reach into a filter, a path or a query", async () => {
@@ -143,13 +143,13 @@ describe.each(Object.entries(subjects))("%s", (_, { make, spec, vendor, refusal 
     for (const value of evil) {
       const one = spec("n1");
       const labels = { ...one.labels, [labelKeys.node]: value };
-      const wishes: readonly Effect<unknown, CloudError>[] = [
+      const calls: readonly Effect<unknown, CloudError>[] = [
         compute.list({ ...clusterLabels("conform"), "aether-x": value }),
         compute.list(clusterLabels(value)),
         compute.ensure({ ...one, key: { ...one.key, node: value }, name: value, labels }),
         compute.ensure({ ...one, key: { ...one.key, cluster: value }, labels: { ...one.labels, [labelKeys.cluster]: value } }),
       ];
-      for (const wish of wishes) expect(await runPromise(flip(wish))).toMatchObject({ _tag: "Invalid" });
+      for (const call of calls) expect(await runPromise(flip(call))).toMatchObject({ _tag: "Invalid" });
     }
     // Refused here, before anything is asked.
     expect(asked.filter((text) => !text.includes("/token"))).toEqual([]);

@@ -56,8 +56,8 @@ export async function destroyCloud(doomed: Doomed, shell: Shell, say: (text: str
   }
   const { name: cluster, clusterId, expected } = doomed;
   say(`deleting ${counted(expected, "instance")}, and looking for more`);
-  const wish = { cluster, expected, consistencyMs, ...(clusterId === null ? {} : { clusterId }) };
-  await provider(sweepInstances(cloud, wish, cloudSeams(shell).clock)).catch(explainCeiling);
+  const options = { cluster, expected, consistencyMs, ...(clusterId === null ? {} : { clusterId }) };
+  await provider(sweepInstances(cloud, options, cloudSeams(shell).clock)).catch(explainCeiling);
   await deleteCertificates(cloud, doomed.name, say);
 }
 

@@ -1,5 +1,5 @@
 /**
- * `aether cluster scale`. The wish is committed first; then this command makes it so, one node at a time, from what it finds:
+ * `aether cluster scale`. The desired size is committed first; then this command makes it so, one node at a time, from what it finds:
  * a run that was interrupted is finished by the next one, and a run with nothing to do changes nothing.
  */
 import { apiPaths } from "@aether/core/api/client-paths";
@@ -110,8 +110,8 @@ function summary(name: string, total: string, { added, removed }: Changes): stri
 async function scale(s: Scaling, call: Invocation, size: number): Promise<Changes> {
   if (s.journal?.hosts !== undefined)
     s.hosts = await (await import("../hosts/scale.ts")).prepareScale(s, call, size, await presentNodes(s));
-  const wish = { body: { size }, idempotencyKey: randomUUID(), timeoutMs: s.withinMs };
-  const { answer } = await s.connection.api.call<Written>("POST", apiPaths.cluster.scale, wish);
+  const request = { body: { size }, idempotencyKey: randomUUID(), timeoutMs: s.withinMs };
+  const { answer } = await s.connection.api.call<Written>("POST", apiPaths.cluster.scale, request);
   for (const warning of (answer as Partial<ScaleAnswer> | undefined)?.warnings ?? []) s.shell.err(`note: ${warning}\n`);
   const removed: string[] = [];
   const staying = await presentNodes(s);

@@ -32,7 +32,7 @@ export const run: Run = async (call, shell) => {
   return exit.done;
 };
 
-export interface DrainWish {
+export interface DrainOptions {
   readonly reason: string;
   readonly detached: boolean;
   readonly withinMs: number;
@@ -40,10 +40,10 @@ export interface DrainWish {
 }
 
 /** Resolves with the duty reached: decommissioned, or draining when detached. */
-export async function drain(api: Api, name: string, wish: DrainWish): Promise<string> {
-  await askDuty(api, name, "drain", { reason: wish.reason });
-  if (wish.detached) return "draining";
-  const wait = { api, name, what: `${name} is drained`, withinMs: wish.withinMs, say: wish.say };
+export async function drain(api: Api, name: string, options: DrainOptions): Promise<string> {
+  await askDuty(api, name, "drain", { reason: options.reason });
+  if (options.detached) return "draining";
+  const wait = { api, name, what: `${name} is drained`, withinMs: options.withinMs, say: options.say };
   return followNode(wait, (node) => {
     if (node === null) throw new Failure(exit.notFound, `${name} is gone`, `aether history node/${name}`);
     if (node.duty === "draining") refuseSilentAgent(node);

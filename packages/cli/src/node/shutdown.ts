@@ -31,39 +31,39 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const name = await nodeNamed(connection.api, call.arg("node"));
   const progress = follow(shell);
-  const wish = { reason, withinMs: call.duration("timeout") ?? followMs, say: (text: string) => progress.say(text) };
-  await beginOrForce(connection.api, shell, name, { ...wish, force: call.switched("force") });
+  const options = { reason, withinMs: call.duration("timeout") ?? followMs, say: (text: string) => progress.say(text) };
+  await beginOrForce(connection.api, shell, name, { ...options, force: call.switched("force") });
   if (call.switched("detach")) {
     connection.close();
     printResult(call, shell, { name, duty: "shutting-down", left: false }, `${name} is shutting down`);
     return exit.done;
   }
-  const node = await untilLeft(connection.api, name, wish);
+  const node = await untilLeft(connection.api, name, options);
   const isOwnBox = node?.member === 0 && node.agent?.managed === false;
   const confirmed = isOwnBox ? await hasConfirmed(connection.api, node) : undefined;
   connection.close();
-  if (!isOwnBox) await releaseLocal(shell, connection.context.cluster.name, name, wish.say);
+  if (!isOwnBox) await releaseLocal(shell, connection.context.cluster.name, name, options.say);
   progress.end();
   const how = confirmed === false ? "without confirming it: its agent and its work may still run" : "and its process has ended";
   printResult(call, shell, { name, duty: "shutting-down", left: true, confirmed }, `${name} has left the cluster ${how}`);
   return exit.done;
 };
 
-export interface ShutdownWish {
+export interface ShutdownOptions {
   readonly force: boolean;
   readonly reason: string;
   readonly withinMs: number;
   readonly say: (text: string) => void;
 }
 
-const beginShutdown = (api: Api, name: string, wish: ShutdownWish): Promise<Written> =>
-  askDuty(api, name, "shutdown", { force: wish.force, reason: wish.reason });
+const beginShutdown = (api: Api, name: string, options: ShutdownOptions): Promise<Written> =>
+  askDuty(api, name, "shutdown", { force: options.force, reason: options.reason });
 
 /** On a terminal a refusal that force overrides is a question: whether, and why. */
-async function beginOrForce(api: Api, shell: Shell, name: string, wish: ShutdownWish): Promise<void> {
-  if (!wish.force) {
+async function beginOrForce(api: Api, shell: Shell, name: string, options: ShutdownOptions): Promise<void> {
+  if (!options.force) {
     try {
-      return void (await beginShutdown(api, name, wish));
+      return void (await beginShutdown(api, name, options));
     } catch (error) {
       const canForce = error instanceof Failure && forcible.some((reason) => reason === error.reason);
       if (!canForce || !shell.inIsTerminal) throw error;
@@ -71,28 +71,28 @@ async function beginOrForce(api: Api, shell: Shell, name: string, wish: Shutdown
       await confirm(shell, `Force it: ${name} leaves the cluster as it is, and what only it holds is lost`, false);
     }
   }
-  const reason = wish.reason === "" ? (await shell.ask("Why? It is written into the log: ")).trim() : wish.reason;
+  const reason = options.reason === "" ? (await shell.ask("Why? It is written into the log: ")).trim() : options.reason;
   if (reason === "") throw usage("a forced shutdown needs a reason: nothing was changed", "give one, or --reason TEXT");
-  await beginShutdown(api, name, { ...wish, force: true, reason });
+  await beginShutdown(api, name, { ...options, force: true, reason });
 }
 
 const forcible = ["illegal_transition", "quorum_at_risk"] as const;
 
 /** Resolves when the node is out of the membership. */
-export async function shutDown(api: Api, name: string, wish: ShutdownWish): Promise<void> {
+export async function shutDown(api: Api, name: string, options: ShutdownOptions): Promise<void> {
   try {
-    await beginShutdown(api, name, wish);
+    await beginShutdown(api, name, options);
   } catch (error) {
     // An earlier run that was broken off may have come to its end since this one looked.
     const node = error instanceof Failure && error.reason === "illegal_transition" ? await findNode(api, name) : undefined;
     if (node === undefined || (node !== null && !node.left)) throw error;
     return;
   }
-  await untilLeft(api, name, wish);
+  await untilLeft(api, name, options);
 }
 
-function untilLeft(api: Api, name: string, wish: Pick<ShutdownWish, "withinMs" | "say">): Promise<NodeAnswer | null> {
-  const wait = { api, name, what: `${name} has left the cluster`, withinMs: wish.withinMs, say: wish.say };
+function untilLeft(api: Api, name: string, options: Pick<ShutdownOptions, "withinMs" | "say">): Promise<NodeAnswer | null> {
+  const wait = { api, name, what: `${name} has left the cluster`, withinMs: options.withinMs, say: options.say };
   return followNode(wait, (node) =>
     node === null || node.left
       ? { ready: node }

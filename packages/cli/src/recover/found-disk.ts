@@ -8,7 +8,7 @@ import {
   type FolderReport,
   type PreparedRecovery,
   prepareRecovery,
-  type RecoverFolderWish,
+  type RecoverFolderRequest,
 } from "@aether/node/recovery/recover-folder";
 import { chooseAddresses } from "../provision/identity.ts";
 import { readJournal, type Journal } from "../home/journal.ts";
@@ -145,7 +145,7 @@ async function lookInto(source: string, home: string): Promise<FolderReport> {
   const aside = await mkdtemp(join(home, ".look-"));
   try {
     const now = Date.now();
-    const wish = {
+    const request = {
       source,
       target: aside,
       clusterId: "0".repeat(32),
@@ -153,7 +153,7 @@ async function lookInto(source: string, home: string): Promise<FolderReport> {
       actor: { name: "operator", role: "operator" },
       now,
     } as const;
-    const looked = await recoverable(wish);
+    const looked = await recoverable(request);
     await looked.discard();
     return looked.report;
   } finally {
@@ -165,8 +165,8 @@ async function lookInto(source: string, home: string): Promise<FolderReport> {
  * What the recovery makes of a folder. A disk that is full or may not be written is the computer's fault, and says nothing of the data:
  * it is a Failure too.
  */
-export async function recoverable(wish: RecoverFolderWish): Promise<PreparedRecovery> {
-  const prepared = await prepareRecovery(wish).catch((error: unknown) => {
+export async function recoverable(request: RecoverFolderRequest): Promise<PreparedRecovery> {
+  const prepared = await prepareRecovery(request).catch((error: unknown) => {
     if (!(error instanceof Error) || !isEnvironment(error)) throw error;
     const why = error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
     const hint = "it is locked where it lies and copied to where it goes on: both have to be writable; nothing was changed";

@@ -3,7 +3,7 @@ import { createServer as createTlsServer } from "node:tls";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { lookAtAddress } from "@aether/node/client/look-at-address";
 import { deriveCa } from "@aether/node/identity/cluster-ca";
-import { sightOldMembers, type OldMembers } from "./old-members.ts";
+import { observeOldMembers, type OldMembers } from "./old-members.ts";
 
 const clusterId = "ab".repeat(16);
 const servers: Server[] = [];
@@ -67,7 +67,7 @@ describe("an address of an old member", () => {
       { name: "n6", member: 6, address: null },
     ];
     const old: OldMembers = { clusterId, quorums: [[1, 2, 3, 4, 5]], asOf: 9, members };
-    const seen = await sightOldMembers(old, null, (name) => Promise.resolve(name === "n4" ? "runs as process 12" : null));
+    const seen = await observeOldMembers(old, null, (name) => Promise.resolve(name === "n4" ? "runs as process 12" : null));
     expect(seen.answers.map(({ node }) => node)).toEqual(["n3"]);
     expect(seen.doubts).toEqual([
       { name: "n2", why: expect.stringContaining(`${silent} accepts connections`) as string },

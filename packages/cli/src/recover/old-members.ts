@@ -36,7 +36,7 @@ export interface Doubt {
   readonly why: string;
 }
 
-export interface Sighted {
+export interface Observations {
   readonly answers: readonly Seen[];
   readonly doubts: readonly Doubt[];
 }
@@ -47,7 +47,7 @@ export type ProcessOf = (name: string) => Promise<string | null>;
 const askMs = 2_000;
 
 /** Asks all of them at once: with a context of their cluster who they are, and without one, or where that fails, who is there at all. */
-export async function sightOldMembers(old: OldMembers, context: Context | null, processOf: ProcessOf): Promise<Sighted> {
+export async function observeOldMembers(old: OldMembers, context: Context | null, processOf: ProcessOf): Promise<Observations> {
   const connection = context === null ? null : await connectContext(context).catch(withoutAccess);
   try {
     const ask = connection === null ? null : askOver((address) => connection.member(address));
@@ -69,7 +69,7 @@ export async function sightOldMembers(old: OldMembers, context: Context | null, 
 
 /** Only those that answer, as version 0.1.0 exported it. It does not tell who is dead. */
 export const seeOldMembers = async (old: OldMembers, context: Context | null): Promise<readonly Seen[]> =>
-  (await sightOldMembers(old, context, () => Promise.resolve(null))).answers;
+  (await observeOldMembers(old, context, () => Promise.resolve(null))).answers;
 
 /** With an expired certificate nobody can be asked; who is there can still be seen. */
 function withoutAccess(error: unknown): null {

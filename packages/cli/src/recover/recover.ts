@@ -13,7 +13,7 @@ import { disksBeside, findDisk, type FoundDisk, recoverable } from "./found-disk
 import { goOn, type Recovery } from "./go-on.ts";
 import { localProcesses } from "./local-processes.ts";
 import { settleDoubts } from "./lost-members.ts";
-import { refuseLiving, sightOldMembers, type OldMembers, type Seen, type Sighted } from "./old-members.ts";
+import { refuseLiving, observeOldMembers, type OldMembers, type Seen, type Observations } from "./old-members.ts";
 import { readRecoverJournal, writeRecoverJournal, type RecoverJournal } from "../home/recover-journal.ts";
 import { recoveryNotes, reportText, surelyLost } from "./report-text.ts";
 import type { Invocation, Run } from "../shell/command.ts";
@@ -74,7 +74,7 @@ async function begin(call: Invocation, shell: Shell, node: string): Promise<Reco
     await settleDoubts(call, shell, disk.cluster, settled);
     progress.say(`reading the disk of ${node}`);
     const clusterId = randomBytes(16).toString("hex");
-    const prepared = await recoverable(wishOf(disk, clusterId, shell));
+    const prepared = await recoverable(requestOf(disk, clusterId, shell));
     progress.end();
     try {
       checkNode(prepared.report, node);
@@ -93,7 +93,7 @@ async function begin(call: Invocation, shell: Shell, node: string): Promise<Reco
   });
 }
 
-const wishOf = (disk: Pick<FoundDisk, "source" | "target" | "address">, clusterId: string, shell: Shell) => {
+const requestOf = (disk: Pick<FoundDisk, "source" | "target" | "address">, clusterId: string, shell: Shell) => {
   const { source, target, address } = disk;
   return { source, target, clusterId, address, actor: { name: ownName(shell.env), role: "operator" }, now: Date.now() } as const;
 };
@@ -116,9 +116,9 @@ function reportedMembers(r: FolderReport, journal: Journal | null): OldMembers {
 }
 
 /** Of the member whose disk it is, the folder's lock tells whether it runs. */
-async function refuseUnless(disk: FoundDisk, old: OldMembers, node: string): Promise<Sighted> {
+async function refuseUnless(disk: FoundDisk, old: OldMembers, node: string): Promise<Observations> {
   const processOf = disk.journal === null ? () => Promise.resolve(null) : localProcesses(disk.cluster, disk.folder);
-  const { answers, doubts } = await sightOldMembers(old, disk.context, processOf);
+  const { answers, doubts } = await observeOldMembers(old, disk.context, processOf);
   refuseLiving(old, answers, disk.cluster);
   return { answers, doubts: doubts.filter(({ name }) => name !== node) };
 }
@@ -188,7 +188,7 @@ function carryOn(
     const done = prepared === null ? await finishMoving(target, identity.clusterId) : null;
     if (done !== null) return done;
     const address = identity.nodes[0]?.address ?? null;
-    const parts = prepared ?? (await recoverable(wishOf({ source, target, address }, identity.clusterId, shell)));
+    const parts = prepared ?? (await recoverable(requestOf({ source, target, address }, identity.clusterId, shell)));
     return { report: parts.report, retired: await parts.commit() };
   };
   return goOn({ shell, folder, journal, withinMs: call.duration("timeout") ?? waitMs, place });

@@ -8,7 +8,7 @@ import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
 import { Bundles } from "./bundles.ts";
 import { membersToUpgrade, misfits } from "./plan.ts";
-import { awayIn, survey } from "./survey.ts";
+import { awayIn, awaitMembers } from "./await-members.ts";
 
 /** Ends with 0 when it fits, and with 4 when it does not. */
 export async function checkBundle(file: string, call: Invocation, shell: Shell): Promise<number> {
@@ -16,7 +16,7 @@ export async function checkBundle(file: string, call: Invocation, shell: Shell):
   const progress = follow(shell);
   const say = (text: string): void => progress.say(text);
   try {
-    const view = await survey(connection, shell.home, say);
+    const view = await awaitMembers(connection, shell.home, say);
     const [bundle] = await new Bundles(connection, shell.env, say).named(file, view.members);
     if (bundle === undefined) throw new Error("a name gives a bundle, or fails");
     progress.end();

@@ -27,7 +27,7 @@ import { overSsh } from "./first-release-ssh.ts";
 import { membersToUpgrade, misfits, releaseBefore } from "./plan.ts";
 import { roll } from "./roll.ts";
 import { overApi, type Route } from "./route.ts";
-import { awayIn, survey } from "./survey.ts";
+import { awayIn, awaitMembers } from "./await-members.ts";
 
 interface Upgrading {
   readonly call: Invocation;
@@ -57,7 +57,7 @@ export const run: Run = async (call, shell) => {
   const say = (text: string): void => progress.say(text);
   try {
     const resume = call.switched("dry-run") ? undefined : (seen: ClusterView) => finishRestarts(shell.home, seen);
-    const view = await survey(connection, shell.home, say, resume);
+    const view = await awaitMembers(connection, shell.home, say, resume);
     progress.end();
     if (call.switched("finalize")) await finalize(call, shell, connection, view);
     else

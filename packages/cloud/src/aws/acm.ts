@@ -30,14 +30,14 @@ const Tags = Schema.Struct({
 });
 const readTags = sparseJsonReader(Tags);
 
-export interface IssueWish {
+export interface IssueRequest {
   readonly domains: readonly string[];
   /** At most 32 of `\w`: the same within an hour is the same certificate. */
   readonly token: string;
   readonly tags: Labels;
 }
 
-export interface ImportWish {
+export interface ImportRequest {
   readonly leaf: string;
   /** "" when the leaf needs none. */
   readonly intermediates: string;
@@ -50,9 +50,9 @@ export interface Acm {
   readonly list: (signal: AbortSignal) => Promise<readonly string[]>;
   readonly describe: (arn: string, signal: AbortSignal) => Promise<AcmCertificate>;
   readonly tags: (arn: string, signal: AbortSignal) => Promise<Labels>;
-  readonly issue: (wish: IssueWish, signal: AbortSignal) => Promise<string>;
+  readonly issue: (request: IssueRequest, signal: AbortSignal) => Promise<string>;
   /** Each call makes another certificate. */
-  readonly import: (wish: ImportWish, signal: AbortSignal) => Promise<string>;
+  readonly import: (request: ImportRequest, signal: AbortSignal) => Promise<string>;
   readonly delete: (arn: string, signal: AbortSignal) => Promise<void>;
 }
 

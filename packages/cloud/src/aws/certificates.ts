@@ -9,7 +9,7 @@ import { inTurns } from "../in-turns.ts";
 import { carries, labelFault, labelKeys } from "../labels.ts";
 import { pollUntil } from "../polling.ts";
 import type { Certificates, CertificateState, DnsRecord, Labels, ManagedCertificate } from "../provider.ts";
-import type { Acm, AcmCertificate, ImportWish } from "./acm.ts";
+import type { Acm, AcmCertificate, ImportRequest } from "./acm.ts";
 import { failedAs, fault } from "./failure.ts";
 
 export interface CertificateParts {
@@ -22,7 +22,7 @@ export interface CertificateParts {
 
 /** The provider's own book beside the labels: our name, and the digest of what was asked for. */
 const nameTag = "aether-certificate";
-const wishTag = "aether-spec";
+const specTag = "aether-spec";
 /** The vendor thinks up a challenge within seconds. */
 const challengeMs = 60_000;
 const importsMax = 4;
@@ -37,7 +37,7 @@ export function makeCertificates(parts: CertificateParts): Certificates {
       asEffect((signal) => {
         const { leaf, intermediates } = splitChain(pem.chain);
         const digest = digestOf(["import", pem.chain.trim()]);
-        const tags = { ...labels, [nameTag]: name, [wishTag]: digest };
+        const tags = { ...labels, [nameTag]: name, [specTag]: digest };
         return importPem(parts, name, { leaf, intermediates, key: pem.key, tags }, signal);
       }),
     get: (ref) =>
@@ -70,7 +70,7 @@ async function ensure(parts: CertificateParts, name: string, domains: readonly s
   const digest = digestOf(["issue", ...domains.toSorted()]);
   const known = (await named(parts, name, labels, signal))[0];
   if (known !== undefined) return sameOrConflict(parts, name, known, digest, op, signal);
-  const tags = { ...labels, [nameTag]: name, [wishTag]: digest };
+  const tags = { ...labels, [nameTag]: name, [specTag]: digest };
   const sorted = Object.entries(labels).toSorted(([a], [b]) => (a < b ? -1 : 1));
   const token = digestOf([name, digest, ...sorted.flat()]).slice(0, 32);
   const arn = await parts.acm.issue({ domains, token, tags }, signal);
@@ -90,23 +90,23 @@ async function ensure(parts: CertificateParts, name: string, domains: readonly s
 async function importPem(
   parts: CertificateParts,
   name: string,
-  wish: ImportWish,
+  request: ImportRequest,
   signal: AbortSignal,
 ): Promise<ManagedCertificate> {
   const { acm, clock, consistencyMs } = parts;
   const op = `import certificate ${name}`;
-  refuseLabels(op, Object.fromEntries(Object.entries(wish.tags).filter(([key]) => key !== nameTag && key !== wishTag)));
-  const digest = wish.tags[wishTag] ?? "";
+  refuseLabels(op, Object.fromEntries(Object.entries(request.tags).filter(([key]) => key !== nameTag && key !== specTag)));
+  const digest = request.tags[specTag] ?? "";
   for (let tries = 1; ; tries += 1) {
-    const [known, ...twins] = await named(parts, name, wish.tags, signal);
+    const [known, ...twins] = await named(parts, name, request.tags, signal);
     if (known !== undefined) {
-      for (const twin of twins) if (twin.tags[wishTag] === known.tags[wishTag]) await dropUnused(parts, twin.arn, signal);
+      for (const twin of twins) if (twin.tags[specTag] === known.tags[specTag]) await dropUnused(parts, twin.arn, signal);
       return sameOrConflict(parts, name, known, digest, op, signal);
     }
     try {
-      const arn = await acm.import(wish, signal);
-      const all = await named(parts, name, wish.tags, signal);
-      if (all.length <= 1) return described(await acm.describe(arn, signal), wish.tags);
+      const arn = await acm.import(request, signal);
+      const all = await named(parts, name, request.tags, signal);
+      if (all.length <= 1) return described(await acm.describe(arn, signal), request.tags);
     } catch (failure) {
       if (!failedAs(failure, "Transient") || tries >= importsMax) throw failure;
       await clock.sleep(consistencyMs * tries, signal);
@@ -147,7 +147,7 @@ async function sameOrConflict(
   op: string,
   signal: AbortSignal,
 ): Promise<ManagedCertificate> {
-  if (known.tags[wishTag] === digest) return described(await acm.describe(known.arn, signal), known.tags);
+  if (known.tags[specTag] === digest) return described(await acm.describe(known.arn, signal), known.tags);
   const message = `there is a certificate ${name} with other domains or another chain; give the new one another name`;
   throw fault({ _tag: "Conflict", kind: "exists", op, message });
 }

@@ -64,14 +64,14 @@ export function makeCompute(parts: ComputeParts): Compute {
 async function ensure(parts: ComputeParts, spec: InstanceSpec, signal: AbortSignal) {
   const { ec2, clock, times } = parts;
   const op = `ensure ${spec.name}`;
-  const wish = wishOf(parts, spec, op);
+  const request = requestOf(parts, spec, op);
   const timing = { everyMs: times.pollMs, withinMs: times.ensureMs };
   const settled = await pollUntil(clock, timing, signal, async () => {
     const found = await findInstance(parts, spec, op, signal);
     return found?.state === "shutting-down" ? null : { found };
   });
   if (settled === null) {
-    const message = `${wish.name} is still being deleted after ${times.ensureMs} ms`;
+    const message = `${request.name} is still being deleted after ${times.ensureMs} ms`;
     throw fault({ _tag: "Deadline", waitedFor: millis(times.ensureMs), op, message });
   }
   if (settled.found !== null) {
@@ -79,8 +79,8 @@ async function ensure(parts: ComputeParts, spec: InstanceSpec, signal: AbortSign
     if (wrong !== null) throw fault({ ...wrong, op });
     return { instance: describeInstance(settled.found), created: false };
   }
-  const image = await parts.images.resolve(wish.image, wish.size, signal);
-  const made = await ec2.run({ ...wish, image }, spec.userData, signal);
+  const image = await parts.images.resolve(request.image, request.size, signal);
+  const made = await ec2.run({ ...request, image }, spec.userData, signal);
   if (made.state === "terminated" || made.state === "shutting-down") {
     const message = `attempt ${spec.key.attempt} of ${spec.name} was ${made.id}, which has ended; a new one needs a new attempt`;
     throw fault({ _tag: "Conflict", kind: "stale", op, message });
@@ -88,7 +88,7 @@ async function ensure(parts: ComputeParts, spec: InstanceSpec, signal: AbortSign
   return { instance: describeInstance(made), created: true };
 }
 
-function wishOf(parts: ComputeParts, spec: InstanceSpec, op: string): RunInstance {
+function requestOf(parts: ComputeParts, spec: InstanceSpec, op: string): RunInstance {
   const invalid = (message: string): CloudFailure => fault({ _tag: "Invalid", op, message });
   if (spec.key.cluster !== parts.cluster) throw invalid(`this provider serves ${parts.cluster}, not ${spec.key.cluster}`);
   const wrong = cloudSpecFault(spec, userDataBytesMax);

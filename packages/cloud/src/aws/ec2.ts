@@ -60,7 +60,7 @@ export interface Ec2 {
   /** All pages; fails rather than give a part. */
   readonly instances: (query: Ec2Query, signal: AbortSignal) => Promise<readonly Ec2Instance[]>;
   /** The same token twice answers with the same instance, also when that has ended. */
-  readonly run: (wish: RunInstance, userData: Redacted, signal: AbortSignal) => Promise<Ec2Instance>;
+  readonly run: (request: RunInstance, userData: Redacted, signal: AbortSignal) => Promise<Ec2Instance>;
   readonly terminate: (id: string, signal: AbortSignal) => Promise<void>;
   readonly start: (id: string, signal: AbortSignal) => Promise<void>;
   readonly stop: (id: string, hard: boolean, signal: AbortSignal) => Promise<void>;
@@ -72,7 +72,7 @@ export interface Ec2 {
   /** "x86_64", "arm64": what runs on machines of that size. */
   readonly architectures: (size: string, signal: AbortSignal) => Promise<readonly string[]>;
   /** Asks whether a create would be permitted. Throws Invalid with code DryRunOperation when it would. */
-  readonly dryRun: (wish: RunInstance, signal: AbortSignal) => Promise<void>;
+  readonly dryRun: (request: RunInstance, signal: AbortSignal) => Promise<void>;
 }
 
 export const ec2Version = "2016-11-15";
@@ -85,10 +85,10 @@ export function makeEc2(client: ApiClient, pageSize: number): Ec2 {
   return {
     client,
     instances: (query, signal) => allInstances(call, query, pageSize, signal),
-    run: async (wish, userData, signal) => {
+    run: async (request, userData, signal) => {
       const text = Buffer.from(reveal(userData)).toString("base64");
-      const params: Params = [...runParams(wish), ["UserData", text]];
-      const answer = await call("RunInstances", wish.name, params, signal, { confidential: [userData, redact(text)] });
+      const params: Params = [...runParams(request), ["UserData", text]];
+      const answer = await call("RunInstances", request.name, params, signal, { confidential: [userData, redact(text)] });
       const [only] = answer.items("instancesSet");
       if (only === undefined) throw protocol("RunInstances", "the answer holds no instance");
       return instanceOf(only);
@@ -124,7 +124,7 @@ export function makeEc2(client: ApiClient, pageSize: number): Ec2 {
       const [only] = answer.items("instanceTypeSet");
       return (only?.child("processorInfo")?.items("supportedArchitectures") ?? []).map(({ text }) => text);
     },
-    dryRun: (wish, signal) => done(call("RunInstances", "(dry run)", [...runParams(wish), ["DryRun", "true"]], signal)),
+    dryRun: (request, signal) => done(call("RunInstances", "(dry run)", [...runParams(request), ["DryRun", "true"]], signal)),
   };
 }
 
@@ -140,28 +140,28 @@ export const filterParams = (filters: readonly (readonly [string, readonly strin
     ...values.map((value, nth) => [`Filter.${at + 1}.Value.${nth + 1}`, value] as const),
   ]);
 
-function runParams(wish: RunInstance): Params {
-  const tags = { ...wish.labels, Name: wish.name };
+function runParams(request: RunInstance): Params {
+  const tags = { ...request.labels, Name: request.name };
   const optional = (name: string, value: string | null): Params => (value === null ? [] : [[name, value]]);
   return [
-    ["ClientToken", wish.token],
-    ["ImageId", wish.image],
-    ["InstanceType", wish.size],
+    ["ClientToken", request.token],
+    ["ImageId", request.image],
+    ["InstanceType", request.size],
     // One call for each node: of more than one it would be unclear which were made.
     ["MinCount", "1"],
     ["MaxCount", "1"],
     ["MetadataOptions.HttpTokens", "required"],
     ["NetworkInterface.1.DeviceIndex", "0"],
-    ["NetworkInterface.1.AssociatePublicIpAddress", String(wish.publicIp)],
+    ["NetworkInterface.1.AssociatePublicIpAddress", String(request.publicIp)],
     ["NetworkInterface.1.DeleteOnTermination", "true"],
-    ...optional("NetworkInterface.1.SubnetId", wish.subnet),
-    ...wish.securityGroups.map((group, at) => [`NetworkInterface.1.SecurityGroupId.${at + 1}`, group] as const),
-    ...optional("KeyName", wish.sshKey),
-    ...optional("Placement.AvailabilityZone", wish.zone),
-    ...optional("Placement.GroupName", wish.placementGroup),
-    ...(wish.identity === null ? [] : [identityParam(wish.identity)]),
+    ...optional("NetworkInterface.1.SubnetId", request.subnet),
+    ...request.securityGroups.map((group, at) => [`NetworkInterface.1.SecurityGroupId.${at + 1}`, group] as const),
+    ...optional("KeyName", request.sshKey),
+    ...optional("Placement.AvailabilityZone", request.zone),
+    ...optional("Placement.GroupName", request.placementGroup),
+    ...(request.identity === null ? [] : [identityParam(request.identity)]),
     // One-time: what the vendor takes back is terminated, and does not start again by itself.
-    ...optional("InstanceMarketOptions.MarketType", wish.spot ? "spot" : null),
+    ...optional("InstanceMarketOptions.MarketType", request.spot ? "spot" : null),
     ["TagSpecification.1.ResourceType", "instance"],
     ...tagParams("TagSpecification.1.", tags),
     ["TagSpecification.2.ResourceType", "volume"],

@@ -66,7 +66,7 @@ const meanings: ReadonlyMap<string, Meaning> = new Map(
   groups.flatMap(([meaning, codes]) => codes.split(/\s+/).map((code) => [code, meaning] as const)),
 );
 
-/** Without the vendor's word it may be a proxy that speaks, or half of an answer: that a wish is wrong is never taken from such. */
+/** Without the vendor's word it may be a proxy that speaks, or half of an answer: that a request is wrong is never taken from such. */
 function byStatus(status: number): Meaning {
   if (status === 401) return { _tag: "Auth", kind: "unauthenticated" };
   if (status === 403) return { _tag: "Auth", kind: "forbidden" };
@@ -118,8 +118,8 @@ export function classifyAws(response: HttpResponse, now: number): Without<"provi
   };
   const meaning = code === "" ? byStatus(status) : (meanings.get(code) ?? byNewCode(status));
   if (meaning._tag === "Throttled") {
-    const wished = retryAfterMs(response.headers["retry-after"], now);
-    return wished === null ? { ...meaning, ...context } : { ...meaning, ...context, retryAfter: millis(wished) };
+    const delayMs = retryAfterMs(response.headers["retry-after"], now);
+    return delayMs === null ? { ...meaning, ...context } : { ...meaning, ...context, retryAfter: millis(delayMs) };
   }
   return { ...meaning, ...context };
 }

@@ -20,7 +20,7 @@ faultMatrix("AWS", {
   },
   spec: awsSpec,
   callOf: actionOf,
-  lifeCalls: [
+  lifecycleCalls: [
     "RunInstances",
     "DescribeInstances",
     "StartInstances",

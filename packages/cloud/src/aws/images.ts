@@ -21,7 +21,7 @@ export interface Images {
 }
 
 /**
- * An image that is published between two tries of one create makes another wish of it, which the vendor refuses under the same token;
+ * An image that is published between two tries of one create makes another request of it, which the vendor refuses under the same token;
  * then the next look finds what the first try made. So nothing needs to be remembered for longer than a while.
  */
 export function makeImages(ec2: Ec2, clock: Clock): Images {

@@ -37,14 +37,14 @@ async function allRequests(): Promise<readonly Seen[]> {
   const world = makeAwsWorld({ pageMax: 1 });
   const seen: Seen[] = [];
   const watch: FaultPlan = (request) => void seen.push(seenOf(request));
-  await machineLife(world, watch);
-  await edgeLife(world, watch);
+  await machineLifecycle(world, watch);
+  await edgeLifecycle(world, watch);
   await identities(world, watch);
   await world.close();
   return seen;
 }
 
-async function machineLife(world: AwsWorld, watch: FaultPlan): Promise<void> {
+async function machineLifecycle(world: AwsWorld, watch: FaultPlan): Promise<void> {
   const { machine, ...spec } = awsSpec("n1");
   if (machine === undefined) throw new Error("a cloud's spec has a machine");
   const { compute, preflight } = world.client(watch, { machine });
@@ -64,7 +64,7 @@ async function machineLife(world: AwsWorld, watch: FaultPlan): Promise<void> {
   await runPromise(compute.delete(spot.instance.id));
 }
 
-async function edgeLife(world: AwsWorld, watch: FaultPlan): Promise<void> {
+async function edgeLifecycle(world: AwsWorld, watch: FaultPlan): Promise<void> {
   const { compute, secrets, loadBalancers, certificates } = world.client(watch);
   if (secrets === undefined || loadBalancers === undefined || certificates === undefined) throw new Error("AWS has all three");
   const [first] = [world.fake.secrets.put("a/b", "one"), world.fake.secrets.put("a/c", "two")];

@@ -1,7 +1,7 @@
 /** Could every instance that a cluster may ask for be made with these credentials: by a dry run that the vendor offers, and by its lists. */
 import { CloudFailure } from "../failure.ts";
 import type { Clock } from "../http/clock.ts";
-import { passed, refused, type JudgedMachine, type PreflightWish } from "../preflight.ts";
+import { passed, refused, type JudgedMachine, type PreflightRequest } from "../preflight.ts";
 import type { PreflightCheck } from "../provider.ts";
 import { makeCatalogue } from "./catalogue.ts";
 import type { Ec2, RunInstance } from "./ec2.ts";
@@ -31,7 +31,7 @@ export async function preflight(
   region: string,
   machine: JudgedMachine,
   signal: AbortSignal,
-  { machines = [machine], count = 1, nodePort = 7400 }: Partial<PreflightWish<JudgedMachine>> = {},
+  { machines = [machine], count = 1, nodePort = 7400 }: Partial<PreflightRequest<JudgedMachine>> = {},
 ): Promise<readonly PreflightCheck[]> {
   const { ec2, images, sts, clock, account } = parts;
   const catalogue = makeCatalogue(ec2.client);
@@ -47,7 +47,7 @@ export async function preflight(
   const ami = await images.resolve(machine.image, machine.size, signal).catch(refusalAsNull);
   const [create, offers, networks] = await Promise.all([
     ec2
-      .dryRun(dryWish(machine, ami ?? machine.image), signal)
+      .dryRun(dryRunRequest(machine, ami ?? machine.image), signal)
       .then(() => ({ kind: "unfit", words: "the dry run was carried out" }) as const, outcomeOf),
     asked("the instance type", () => offerChecks({ ...parts, catalogue }, judged, signal)),
     asked("the network", () => networkChecks(catalogue, judged, signal)),
@@ -61,7 +61,7 @@ export async function preflight(
   ];
 }
 
-/** A wish with a fault that has been told already says nothing of permissions. */
+/** A request with a fault that has been told already says nothing of permissions. */
 function createChecks(create: Outcome, others: readonly PreflightCheck[]): readonly PreflightCheck[] {
   const check = "the credentials may create";
   if (create.kind === "permitted") return [passed(check, create.words)];
@@ -86,7 +86,7 @@ function skewCheck({ theirTime }: Caller, now: number): PreflightCheck {
   return refused(check, detail, "set this computer's clock: signatures are refused");
 }
 
-const dryWish = (machine: JudgedMachine, image: string): RunInstance => ({
+const dryRunRequest = (machine: JudgedMachine, image: string): RunInstance => ({
   token: "preflight",
   size: machine.size,
   image,

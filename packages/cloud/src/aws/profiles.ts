@@ -6,13 +6,13 @@ import type { CloudFailure } from "../failure.ts";
 import { keysOf, type AwsCredentials, type Environment } from "./credentials.ts";
 import { fault } from "./failure.ts";
 import { parseIni, type Section } from "./ini.ts";
-import type { RoleWish } from "./sts.ts";
+import type { RoleRequest } from "./sts.ts";
 
 /** How a profile comes to its credentials. */
 export type Plan =
   | { readonly kind: "keys"; readonly credentials: AwsCredentials }
-  | { readonly kind: "role"; readonly wish: RoleWish; readonly source: Plan }
-  | { readonly kind: "web"; readonly wish: RoleWish; readonly tokenFile: string }
+  | { readonly kind: "role"; readonly wish: RoleRequest; readonly source: Plan }
+  | { readonly kind: "web"; readonly wish: RoleRequest; readonly tokenFile: string }
   | { readonly kind: "instance" | "container" };
 
 export interface Profiles {
@@ -106,7 +106,7 @@ function planOfRole(sections: Profiles["sections"], name: string, section: Secti
     throw refuse(`profile ${name} asks for a second factor, which is not done here; ${exported(name)}`);
   }
   const seconds = Number(section["duration_seconds"] ?? "0");
-  const wish: RoleWish = {
+  const wish: RoleRequest = {
     role,
     session: section["role_session_name"] ?? "aether",
     externalId: section["external_id"] ?? null,

@@ -15,7 +15,7 @@ export interface Caller {
   readonly theirTime: number | null;
 }
 
-export interface RoleWish {
+export interface RoleRequest {
   readonly role: string;
   /** How the session is called in the vendor's own log. */
   readonly session: string;
@@ -25,9 +25,9 @@ export interface RoleWish {
 
 export interface Sts {
   readonly caller: (signal: AbortSignal) => Promise<Caller>;
-  readonly assumeRole: (wish: RoleWish, signal: AbortSignal) => Promise<Fetched<AwsCredentials>>;
+  readonly assumeRole: (request: RoleRequest, signal: AbortSignal) => Promise<Fetched<AwsCredentials>>;
   /** Needs no signature: the token says who asks. */
-  readonly assumeRoleWithToken: (wish: RoleWish, token: Redacted, signal: AbortSignal) => Promise<Fetched<AwsCredentials>>;
+  readonly assumeRoleWithToken: (request: RoleRequest, token: Redacted, signal: AbortSignal) => Promise<Fetched<AwsCredentials>>;
 }
 
 export function makeSts(client: ApiClient): Sts {
@@ -44,19 +44,19 @@ export function makeSts(client: ApiClient): Sts {
       if (account === "" || arn === "") throw protocol("GetCallerIdentity", "the answer says neither account nor name");
       return { account, arn, theirTime };
     },
-    assumeRole: async (wish, signal) => {
-      const external: Params = wish.externalId === null ? [] : [["ExternalId", wish.externalId]];
-      return sessionOf("AssumeRole", await call("AssumeRole", wish.role, [...roleParams(wish), ...external], signal));
+    assumeRole: async (request, signal) => {
+      const external: Params = request.externalId === null ? [] : [["ExternalId", request.externalId]];
+      return sessionOf("AssumeRole", await call("AssumeRole", request.role, [...roleParams(request), ...external], signal));
     },
-    assumeRoleWithToken: async (wish, token, signal) => {
-      const params: Params = [...roleParams(wish), ["WebIdentityToken", reveal(token)]];
-      const answer = await call("AssumeRoleWithWebIdentity", wish.role, params, signal, { confidential: [token] });
+    assumeRoleWithToken: async (request, token, signal) => {
+      const params: Params = [...roleParams(request), ["WebIdentityToken", reveal(token)]];
+      const answer = await call("AssumeRoleWithWebIdentity", request.role, params, signal, { confidential: [token] });
       return sessionOf("AssumeRoleWithWebIdentity", answer);
     },
   };
 }
 
-const roleParams = ({ role, session, seconds }: RoleWish): Params => [
+const roleParams = ({ role, session, seconds }: RoleRequest): Params => [
   ["RoleArn", role],
   ["RoleSessionName", session],
   ...(seconds === null ? [] : [["DurationSeconds", String(seconds)] as const]),

@@ -351,7 +351,7 @@ describe("what nobody can log in with", () => {
   it("is taken only where no key is given", async () => {
     const world = makeAzureWorld();
     const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBHK9Zq6Yvo8pmhjHTBKvQ4QzRSrWNDzm0Yp8Zs1x1qN ops";
-    const keysOf = (name: string): string => JSON.stringify(world.fake.compute.machines.get(name)?.wish);
+    const keysOf = (name: string): string => JSON.stringify(world.fake.compute.machines.get(name)?.request);
     await run(world.provider.compute.ensure(azureSpec("n1")));
     await run(world.provider.compute.ensure(azureSpec("n2", { machine: { ...machine, sshKeys: [key] } })));
     expect(keysOf("conform-n1")).toContain(nobodysKey());

@@ -112,7 +112,7 @@ async function createOnce(
   throw fault({ ...end, op });
 }
 
-/** Of the wish itself, so that what is left of it is of no use to anybody. */
+/** Of the request itself, so that what is left of it is of no use to anybody. */
 const isRefusal = (failure: unknown): boolean =>
   failedAs(failure, "Quota") || failedAs(failure, "Capacity") || failedAs(failure, "Invalid");
 

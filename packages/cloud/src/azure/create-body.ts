@@ -37,7 +37,7 @@ export interface Place {
 /** The vendor's limit, before base64. */
 export const userDataBytesMax = 65_535;
 
-/** Throws a CloudFailure Invalid for a wish that the vendor cannot be asked for. */
+/** Throws a CloudFailure Invalid for a spec that the vendor cannot be asked for. */
 export function createBody(
   place: Place,
   spec: InstanceSpec,

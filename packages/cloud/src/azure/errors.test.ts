@@ -57,7 +57,7 @@ describe("Azure's refusals", () => {
     expect(classifyAzure(answer(429, ""), 0)).toMatchObject({ _tag: "Throttled" });
   });
 
-  it("carry the vendor's wish to wait, and the name of the request", () => {
+  it("carry the delay that the vendor asks for, and the name of the request", () => {
     const error = meant(429, { code: "TooManyRequests", message: "m" }, { "retry-after": "17", "x-ms-request-id": "r-1" });
     expect(error).toMatchObject({ _tag: "Throttled", requestId: "r-1" });
     expect(error._tag === "Throttled" && error.retryAfter !== undefined && toMillis(error.retryAfter)).toBe(17_000);

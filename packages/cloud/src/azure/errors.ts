@@ -98,8 +98,8 @@ function withRetryAfter(
   retryAfter: string | undefined,
   now: number,
 ): Classified {
-  const wished = meaning._tag === "Throttled" ? retryAfterMs(retryAfter, now) : null;
-  return wished === null ? { ...meaning, ...context } : { _tag: "Throttled", ...context, retryAfter: millis(wished) };
+  const delayMs = meaning._tag === "Throttled" ? retryAfterMs(retryAfter, now) : null;
+  return delayMs === null ? { ...meaning, ...context } : { _tag: "Throttled", ...context, retryAfter: millis(delayMs) };
 }
 
 /** What the failure of an operation means that had been accepted. A word that is new says nothing of what is there now. */

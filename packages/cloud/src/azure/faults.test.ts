@@ -24,7 +24,7 @@ faultMatrix("Azure", {
   },
   spec: azureSpec,
   callOf: ({ method, url }) => callName(method, url.pathname),
-  lifeCalls: [
+  lifecycleCalls: [
     "POST token",
     "GET virtualMachines/{name}",
     "PUT virtualMachines/{name}",

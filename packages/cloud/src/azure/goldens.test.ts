@@ -1,4 +1,4 @@
-/** Our requests are those that the vendor's own clients make for the same wishes. */
+/** Our requests are those that the vendor's own clients make for the same input. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { seconds } from "effect/Duration";
@@ -9,7 +9,7 @@ import { bookedLabels } from "../derivation.ts";
 import type { HttpRequest } from "../http/transport.ts";
 import { clusterLabels } from "../labels.ts";
 import type { InstanceSpec, MachineSpec } from "../provider.ts";
-import { azureSpec, cluster, curiousWishes, makeAzureWorld } from "../testing/azure/world.ts";
+import { azureSpec, cluster, preflightCases, makeAzureWorld } from "../testing/azure/world.ts";
 import { edgePem } from "../testing/edge-pem.ts";
 
 interface Golden {
@@ -47,7 +47,7 @@ const userData = redact("#cloud-config\n{}\n");
 const plain = azureSpec("n1", { machine, userData });
 const whole = azureSpec("n1", { machine: { ...machine, ...everything }, userData });
 
-/** All that our provider asks for such wishes. */
+/** All that our provider asks for such input. */
 async function ourRequests(spec: InstanceSpec): Promise<readonly Golden[]> {
   const world = makeAzureWorld();
   const seen: Golden[] = [];
@@ -55,7 +55,7 @@ async function ourRequests(spec: InstanceSpec): Promise<readonly Golden[]> {
     seen.push(normalised(request));
     return undefined;
   };
-  for (const wish of curiousWishes) await runPromise(world.client(plan, wish).preflight);
+  for (const options of preflightCases) await runPromise(world.client(plan, options).preflight);
   const { compute, preflight, loadBalancers, certificates, secrets } = world.client(plan);
   await runPromise(preflight);
   const { instance } = await runPromise(compute.ensure(spec));

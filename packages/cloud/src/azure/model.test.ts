@@ -8,7 +8,7 @@ import type { CloudProvider } from "../provider.ts";
 import { azureModel, pagingNames } from "../testing/azure/fake.ts";
 import { converter, operationModel, type Mapper } from "../testing/azure/model.ts";
 import { azureOperations } from "../testing/azure/operations.ts";
-import { azureSpec, cluster, curiousWishes, makeAzureWorld } from "../testing/azure/world.ts";
+import { azureSpec, cluster, preflightCases, makeAzureWorld } from "../testing/azure/world.ts";
 import { edgePem } from "../testing/edge-pem.ts";
 import { checkRequest, checkResponse, type JsonSchema, type ModelRequest } from "../testing/openapi-check.ts";
 
@@ -43,7 +43,7 @@ async function allRequests(): Promise<readonly ModelRequest[]> {
   };
   const client = world.client(plan);
   const { compute } = client;
-  for (const wish of curiousWishes) await runPromise(world.client(plan, wish).preflight);
+  for (const options of preflightCases) await runPromise(world.client(plan, options).preflight);
   await runPromise(client.preflight);
   const { instance } = await runPromise(compute.ensure(azureSpec("n1", { machine })));
   await runPromise(compute.awaitState(instance.id, ["running"], seconds(60)));

@@ -3,14 +3,14 @@ import type { Clock, Random } from "../http/clock.ts";
 import type { RateLimiter, RateLimits } from "../http/rate-limiter.ts";
 import type { RetryPolicy } from "../http/retry.ts";
 import type { Transport } from "../http/transport.ts";
-import type { PreflightWish } from "../preflight.ts";
+import type { PreflightRequest } from "../preflight.ts";
 import type { MachineSpec } from "../provider.ts";
 import type { AzureCredentials } from "./credentials.ts";
 
 /** What preflight looks for. */
 export type WantedMachine = Pick<MachineSpec, "size" | "image" | "zone" | "publicIp" | "networks" | "firewalls" | "identity">;
 
-export interface AzureOptions extends PreflightWish<WantedMachine> {
+export interface AzureOptions extends PreflightRequest<WantedMachine> {
   readonly cluster: string;
   /** The vendor's location, "westeurope". */
   readonly region: string;

@@ -16,13 +16,13 @@ const openIn = (name: string): string =>
 const ubuntu = "Canonical:ubuntu-24_04-lts:server:latest";
 const usual = { ...azureMachine, image: ubuntu };
 
-interface Wish extends Partial<WantedMachine> {
+interface DesiredMachines extends Partial<WantedMachine> {
   readonly sizes?: readonly string[];
   readonly zones?: readonly string[];
 }
 
 /** Every size in every zone, as a cluster file's machines are. */
-function machinesOf({ sizes = ["Standard_B2s_v2"], zones = ["1", "2"], ...rest }: Wish): Partial<AzureOptions> {
+function machinesOf({ sizes = ["Standard_B2s_v2"], zones = ["1", "2"], ...rest }: DesiredMachines): Partial<AzureOptions> {
   const machines = sizes.flatMap((size) => zones.map((zone) => ({ ...usual, ...rest, size, zone })));
   return { machine: machines[0] ?? usual, machines };
 }
@@ -35,11 +35,11 @@ describe("Azure's preflight", () => {
     expect(world.fake.compute.made).toEqual([]);
     await world.close();
   });
-  const checksOf = (wish: Wish, options: Partial<AzureOptions> = {}): Promise<readonly PreflightCheck[]> =>
-    runPromise(world.client(noFaults, { ...machinesOf(wish), ...options }).preflight);
+  const checksOf = (desired: DesiredMachines, options: Partial<AzureOptions> = {}): Promise<readonly PreflightCheck[]> =>
+    runPromise(world.client(noFaults, { ...machinesOf(desired), ...options }).preflight);
   /** "check: detail → hint" of all that are not simply well. */
-  const told = async (...wish: Parameters<typeof checksOf>): Promise<readonly string[]> =>
-    (await checksOf(...wish))
+  const told = async (...desired: Parameters<typeof checksOf>): Promise<readonly string[]> =>
+    (await checksOf(...desired))
       .filter((check) => verdictOf(check) !== "ok")
       .map(({ check, ok, detail, hint = "" }) => `${ok ? "warned" : "NO"} ${check}: ${detail} → ${hint}`);
 
@@ -73,7 +73,7 @@ describe("Azure's preflight", () => {
     ]);
   });
 
-  it.each<[string, Wish, readonly string[]]>([
+  it.each<[string, DesiredMachines, readonly string[]]>([
     [
       "a second zone that is none",
       { zones: ["1", "4"] },
@@ -195,8 +195,8 @@ describe("Azure's preflight", () => {
           `az identity create --subscription ${subscription} --resource-group ${resourceGroup} --name nobody`,
       ],
     ],
-  ])("finds %s", async (_, wish, expected) => {
-    expect(await told(wish)).toEqual(expected);
+  ])("finds %s", async (_, desired, expected) => {
+    expect(await told(desired)).toEqual(expected);
   });
 
   it("names the resource providers that a new subscription has not registered, and judges nothing of theirs", async () => {

@@ -68,7 +68,7 @@ export interface Vault {
   readonly policy: (name: string, signal: AbortSignal) => Promise<CertificatePolicy>;
   /** How the vendor's making of a certificate stands: inProgress, completed, or a word for failure. */
   readonly making: (name: string, signal: AbortSignal) => Promise<string>;
-  readonly create: (name: string, wish: NewCertificate, signal: AbortSignal) => Promise<void>;
+  readonly create: (name: string, request: NewCertificate, signal: AbortSignal) => Promise<void>;
   readonly importPem: (name: string, chain: string, key: Redacted, tags: Labels, signal: AbortSignal) => Promise<void>;
   readonly delete: (name: string, signal: AbortSignal) => Promise<void>;
   /** Names and tags of all, also of those in the making. */

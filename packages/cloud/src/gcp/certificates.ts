@@ -170,7 +170,7 @@ async function done(
   throw fault({ ...rpcMeaning(code), op, code: `rpc ${code}`, message, requestId: lastPart(begun.name) });
 }
 
-/** google.rpc.Code, where it says more than that something was wrong with the wish. */
+/** google.rpc.Code, where it says more than that something was wrong with the request. */
 function rpcMeaning(code: number) {
   switch (code) {
     case 5:

@@ -13,7 +13,7 @@ import { known, own, relabel, type ComputeParts } from "./owned.ts";
 import { powerInstance } from "./power.ts";
 import { createRequestId, drawnRequestId } from "./request-id.ts";
 import { lastPart, type GcpInstance, type Operation } from "./shapes.ts";
-import { wishOf, type Wish } from "./wish.ts";
+import { desiredInstanceOf, type DesiredInstance } from "./desired-instance.ts";
 
 /** Creates of one `ensure` whose outcome was not known. */
 const createsMax = 8;
@@ -40,12 +40,12 @@ export function makeCompute(parts: ComputeParts): Compute {
 async function ensure(parts: ComputeParts, spec: InstanceSpec, signal: AbortSignal) {
   const { clock, times } = parts;
   const op = `ensure ${spec.name}`;
-  const wish = wishOf(parts, await parts.project(signal), spec, op);
+  const desired = desiredInstanceOf(parts, await parts.project(signal), spec, op);
   const until = clock.now() + times.ensureMs;
   let unsure: CloudFailure | null = null;
   let isLost = false;
   for (let tried = 0; ;) {
-    const found = await findInstance(parts, wish, spec, op, signal);
+    const found = await findInstance(parts, desired, spec, op, signal);
     if (found !== null && !isEnding(found)) {
       const wrong = adoptionFault(labelsOf(found), spec, `instance ${found.name} in ${lastPart(found.zone)}`);
       if (wrong !== null) throw fault({ ...wrong, op });
@@ -53,7 +53,7 @@ async function ensure(parts: ComputeParts, spec: InstanceSpec, signal: AbortSign
       if (found.status !== "PROVISIONING") return { instance: describeInstance(found), created: isLost };
     }
     if (clock.now() >= until || tried >= createsMax) {
-      const message = `${wish.body.name} is still ${found?.status ?? "unknown"} after ${times.ensureMs} ms`;
+      const message = `${desired.body.name} is still ${found?.status ?? "unknown"} after ${times.ensureMs} ms`;
       throw unsure ?? fault({ _tag: "Deadline", waitedFor: millis(times.ensureMs), op, message });
     }
     if (found !== null) {
@@ -62,8 +62,8 @@ async function ensure(parts: ComputeParts, spec: InstanceSpec, signal: AbortSign
     }
     tried += 1;
     try {
-      const operation = await create(parts, wish, spec, op, signal);
-      return { instance: describeInstance(await justMade(parts, wish, operation, spec, op, signal)), created: true };
+      const operation = await create(parts, desired, spec, op, signal);
+      return { instance: describeInstance(await justMade(parts, desired, operation, spec, op, signal)), created: true };
     } catch (failure) {
       if (!isUnsure(failure)) throw failure;
       unsure = failure;
@@ -82,17 +82,23 @@ const isEnding = (instance: GcpInstance): boolean =>
  * The same request's id gets the same operation, also when that has failed long ago: a failure that is there with the first answer may
  * be from before, and the next id in line is tried. That makes no second instance, for the name is taken if there is one.
  */
-async function create(parts: ComputeParts, wish: Wish, spec: InstanceSpec, op: string, signal: AbortSignal): Promise<Operation> {
+async function create(
+  parts: ComputeParts,
+  desired: DesiredInstance,
+  spec: InstanceSpec,
+  op: string,
+  signal: AbortSignal,
+): Promise<Operation> {
   const { api, operations } = parts;
   for (let replays = 0; ; replays += 1) {
-    const begun = await api.insert(wish.zone, wish.body, createRequestId(spec, replays), spec.userData, signal);
+    const begun = await api.insert(desired.zone, desired.body, createRequestId(spec, replays), spec.userData, signal);
     const wasOver = begun.status === "DONE" && begun.error !== undefined;
     if (wasOver && replays < replaysMax) continue;
     try {
-      return await operations.done(op, wish.zone, begun, signal);
+      return await operations.done(op, desired.zone, begun, signal);
     } catch (failure) {
       const error = failure instanceof CloudFailure ? failure.error : null;
-      if (error?._tag === "Capacity") throw fault({ ...error, zone: wish.zone });
+      if (error?._tag === "Capacity") throw fault({ ...error, zone: desired.zone });
       throw failure;
     }
   }
@@ -101,7 +107,7 @@ async function create(parts: ComputeParts, wish: Wish, spec: InstanceSpec, op: s
 /** The operation says which it made; when that is not there any more, this attempt has been used up. */
 async function justMade(
   { api }: ComputeParts,
-  { zone, body }: Wish,
+  { zone, body }: DesiredInstance,
   { targetId }: Operation,
   spec: InstanceSpec,
   op: string,
@@ -122,7 +128,7 @@ const isUnsure = (failure: unknown): failure is CloudFailure =>
 /** The node's instance: by its labels in any zone, and by its name in this one, which somebody else's may have. */
 async function findInstance(
   { api }: ComputeParts,
-  { zone, body }: Wish,
+  { zone, body }: DesiredInstance,
   spec: InstanceSpec,
   op: string,
   signal: AbortSignal,

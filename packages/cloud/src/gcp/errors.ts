@@ -86,7 +86,7 @@ const meaningOfCode = (code: string): Meaning | undefined => {
 
 /**
  * Did a condition of the call not hold? One that named a fingerprint was overtaken by another writer, and is worth repeating. For every
- * other call it is a policy of the organisation that forbids the wish.
+ * other call it is a policy of the organisation that forbids the request.
  */
 export const isConditionUnmet = ({ code = "" }: { readonly code?: string }): boolean =>
   ["conditionnotmet", "preconditionfailed"].includes(wordOf(code));
@@ -102,7 +102,7 @@ function untilNextMinuteMs({ headers }: HttpResponse, now: number): number {
 const minuteMs = 60_000;
 
 /**
- * Without the vendor's word it may be a proxy that speaks, or half of an answer. That a thing is not there, or a wish is wrong, is
+ * Without the vendor's word it may be a proxy that speaks, or half of an answer. That a thing is not there, or a request is wrong, is
  * never taken from such: a page that says 404 must not make an instance count as gone.
  */
 function byStatus(status: number): Meaning {
@@ -153,9 +153,9 @@ export function classifyGoogle(response: HttpResponse, now: number): Without<"pr
   };
   const meaning = status === 429 ? byStatus(status) : meaningOf(known, status);
   if (meaning._tag !== "Throttled") return { ...meaning, ...context };
-  const wished =
+  const delayMs =
     retryAfterMs(response.headers["retry-after"], now) ?? (isMinuteUsed(known) ? untilNextMinuteMs(response, now) : null);
-  return wished === null ? { ...meaning, ...context } : { ...meaning, ...context, retryAfter: millis(wished) };
+  return delayMs === null ? { ...meaning, ...context } : { ...meaning, ...context, retryAfter: millis(delayMs) };
 }
 
 /** A code that is new to us comes from the vendor all the same: below 500 it has refused, and repeating would not help. */

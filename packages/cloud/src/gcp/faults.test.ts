@@ -26,7 +26,7 @@ faultMatrix("GCP", {
   },
   spec: gcpSpec,
   callOf,
-  lifeCalls: [
+  lifecycleCalls: [
     "POST /token",
     "GET /aggregated/instances",
     "GET /operations/{x}",

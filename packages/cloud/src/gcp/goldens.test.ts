@@ -1,4 +1,4 @@
-/** Our requests equal those of Google's own clients for the same wishes (fixtures/cloud-goldens). */
+/** Our requests equal those of Google's own clients for the same input (fixtures/cloud-goldens). */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { runPromise } from "effect/Effect";
@@ -12,7 +12,7 @@ import { makeCatalogApi, type CatalogApi } from "./catalog-api.ts";
 import { makeCertificateApi } from "./certificate-api.ts";
 import { makeComputeApi, type ComputeApi, type InsertInstance } from "./compute-api.ts";
 import { makeSecrets } from "./secrets.ts";
-import { imagePath, wishOf } from "./wish.ts";
+import { imagePath, desiredInstanceOf } from "./desired-instance.ts";
 
 interface Golden {
   readonly method: string;
@@ -80,7 +80,12 @@ const specOf = (machine: MachineSpec): InstanceSpec => ({
 
 /** The provider's own book in the labels is ours alone. */
 function insertOf(machine: MachineSpec): InsertInstance {
-  const { body } = wishOf({ cluster: cluster.name, region: "europe-west1", zones: [zone] }, project, specOf(machine), "golden");
+  const { body } = desiredInstanceOf(
+    { cluster: cluster.name, region: "europe-west1", zones: [zone] },
+    project,
+    specOf(machine),
+    "golden",
+  );
   return { ...body, labels: withoutBook(body.labels) };
 }
 
@@ -104,12 +109,12 @@ describe("requests as Google's own clients make them", () => {
     detach: (api) => api.changeEndpoints(group, "detach", [{ instance: "conform-n1" }], requestId, never),
   };
 
-  it.each(Object.keys(compute))("Compute Engine: %s", async (wish) => {
-    const ask = rows[wish];
-    if (ask === undefined) throw new Error(`nobody asks for ${wish}`);
+  it.each(Object.keys(compute))("Compute Engine: %s", async (title) => {
+    const ask = rows[title];
+    if (ask === undefined) throw new Error(`nobody asks for ${title}`);
     const projectOf = () => Promise.resolve(project);
     const ours = await firstOf((client) => ask(makeComputeApi({ client, project: projectOf, region: "europe-west1" })));
-    expect(ours).toEqual(compute[wish]);
+    expect(ours).toEqual(compute[title]);
   });
 
   it("Compute Engine: every request that the provider can make has one to be held against", () => {
@@ -136,12 +141,12 @@ describe("requests as Google's own clients make them", () => {
     routers: (api) => api.routers(project, "europe-west1", never),
   };
 
-  it.each(Object.keys(catalogRows))("Compute Engine before anything is made: %s", async (wish) => {
-    const ask = catalogRows[wish] ?? (() => Promise.resolve());
+  it.each(Object.keys(catalogRows))("Compute Engine before anything is made: %s", async (title) => {
+    const ask = catalogRows[title] ?? (() => Promise.resolve());
     const ours = await firstOf((client) =>
       ask(makeCatalogApi({ compute: client, resourcemanager: client, iam: client, project: () => Promise.resolve(project) })),
     );
-    expect(ours).toEqual(catalog[wish]);
+    expect(ours).toEqual(catalog[title]);
   });
 
   const edge = goldens("edge");
@@ -168,8 +173,8 @@ describe("requests as Google's own clients make them", () => {
     "delete authorization": ofCertificates((api) => api.removeAuthorization("issued-a", never)),
   };
 
-  it.each(Object.keys(edgeRows))("Secret Manager and Certificate Manager: %s", async (wish) => {
-    expect(await firstOf(edgeRows[wish] ?? (() => Promise.resolve()))).toEqual(edge[wish]);
+  it.each(Object.keys(edgeRows))("Secret Manager and Certificate Manager: %s", async (title) => {
+    expect(await firstOf(edgeRows[title] ?? (() => Promise.resolve()))).toEqual(edge[title]);
   });
 
   it("Resource Manager: permissions", async () => {

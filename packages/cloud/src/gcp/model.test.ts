@@ -7,7 +7,7 @@ import { clusterLabels } from "../labels.ts";
 import { edgePem } from "../testing/edge-pem.ts";
 import { checkGcpRequest, checkGcpResponse, gcpModel, gcpSlice, seenRequest, type SeenRequest } from "../testing/gcp/model.ts";
 import { gcpOperations } from "../testing/gcp/operations.ts";
-import { cluster, curiousWishes, gcpSpec, machine, makeGcpWorld, placeOf } from "../testing/gcp/world.ts";
+import { cluster, preflightCases, gcpSpec, machine, makeGcpWorld, placeOf } from "../testing/gcp/world.ts";
 
 /** One of each request that the provider can make. */
 async function allRequests(): Promise<readonly SeenRequest[]> {
@@ -19,7 +19,7 @@ async function allRequests(): Promise<readonly SeenRequest[]> {
   const { compute, secrets, loadBalancers, certificates, preflight } = world.client(listen);
   if (secrets === undefined || loadBalancers === undefined || certificates === undefined) throw new Error("GCP has all three");
   await runPromise(preflight);
-  for (const wish of curiousWishes) await runPromise(world.client(listen, wish).preflight);
+  for (const options of preflightCases) await runPromise(world.client(listen, options).preflight);
   const more = { networks: ["nodes"], firewalls: ["aether"], sshKeys: ["ops:ssh-ed25519 AAAA"], placementGroup: "spread" };
   const whole = { ...machine, ...more, spot: true, identity: "aether-node@fleet-production.iam.gserviceaccount.com" };
   const { instance } = await runPromise(compute.ensure(gcpSpec("n1", { machine: whole })));

@@ -9,7 +9,7 @@ import { idOf, isOf, labelsOf, partsOf } from "./instance.ts";
 import type { OperationWaiter } from "./operations.ts";
 import { drawnRequestId } from "./request-id.ts";
 import { lastPart, type GcpInstance } from "./shapes.ts";
-import type { WishPlace } from "./wish.ts";
+import type { InstancePlace } from "./desired-instance.ts";
 
 export interface GcpTimes {
   /** How long something just made may be missing from lists. */
@@ -31,7 +31,7 @@ export const defaultTimes: GcpTimes = {
   operationMs: 300_000,
 };
 
-export interface ComputeParts extends WishPlace {
+export interface ComputeParts extends InstancePlace {
   readonly project: (signal: AbortSignal) => Promise<string>;
   readonly api: ComputeApi;
   readonly operations: OperationWaiter;

@@ -6,7 +6,7 @@ import { asked, seen, type Asked } from "../asked.ts";
 import { diskTypeFor, refusesDisk } from "./disks.ts";
 import { roleHint, type Place } from "./preflight-parts.ts";
 import { lastPart, type GcpImage, type MachineType, type RegionShape } from "./shapes.ts";
-import { imagePath } from "./wish.ts";
+import { imagePath } from "./desired-instance.ts";
 
 type Region = typeof RegionShape.Type;
 

@@ -11,13 +11,13 @@ import type { WantedMachine } from "./preflight-parts.ts";
 const [b = "", c = ""] = zones;
 const account = "aether-node@fleet-production.iam.gserviceaccount.com";
 
-interface Wish extends Partial<WantedMachine> {
+interface DesiredMachines extends Partial<WantedMachine> {
   readonly sizes?: readonly string[];
   readonly zones?: readonly string[];
 }
 
 /** Every size in every zone, as a cluster file's machines are. */
-function machinesOf({ sizes = ["e2-medium"], zones: wanted = zones, ...rest }: Wish): GcpClientOptions {
+function machinesOf({ sizes = ["e2-medium"], zones: wanted = zones, ...rest }: DesiredMachines): GcpClientOptions {
   const machines = sizes.flatMap((size) => wanted.map((zone) => ({ ...machine, ...rest, size, zone })));
   return { machine: machines[0] ?? machine, machines };
 }
@@ -30,17 +30,17 @@ describe("GCP's preflight", () => {
     expect(world.fake.calls.filter((call) => call === "POST /instances")).toEqual([]);
     await world.close();
   });
-  const checksOf = (wish: Wish, options: GcpClientOptions = {}): Promise<readonly PreflightCheck[]> =>
-    runPromise(world.client(noFaults, { ...machinesOf(wish), ...options }).preflight);
+  const checksOf = (desired: DesiredMachines, options: GcpClientOptions = {}): Promise<readonly PreflightCheck[]> =>
+    runPromise(world.client(noFaults, { ...machinesOf(desired), ...options }).preflight);
   /** "check: detail → hint" of all that are not simply well. */
-  const told = async (...wish: Parameters<typeof checksOf>): Promise<readonly string[]> =>
-    (await checksOf(...wish))
+  const told = async (...desired: Parameters<typeof checksOf>): Promise<readonly string[]> =>
+    (await checksOf(...desired))
       .filter((check) => verdictOf(check) !== "ok")
       .map(({ check, ok, detail, hint = "" }) => `${ok ? "warned" : "NO"} ${check}: ${detail} → ${hint}`);
 
   it("has nothing to say against the documented cluster, and names each thing that it has looked at", async () => {
-    const wish = { sizes: ["e2-medium", "n2-standard-2"], networks: ["nodes"], firewalls: ["aether"], identity: account };
-    const checks = await checksOf(wish);
+    const desired = { sizes: ["e2-medium", "n2-standard-2"], networks: ["nodes"], firewalls: ["aether"], identity: account };
+    const checks = await checksOf(desired);
     expect(checks.filter(({ hint }) => hint !== undefined)).toEqual([]);
     expect(checks.map(({ check, detail }) => `${check}: ${detail}`)).toEqual([
       "the credentials are accepted: the login of gcloud auth application-default, project fleet-production",
@@ -59,7 +59,7 @@ describe("GCP's preflight", () => {
     ]);
   });
 
-  it.each<[string, Wish, readonly string[]]>([
+  it.each<[string, DesiredMachines, readonly string[]]>([
     [
       "a second zone that is none",
       { zones: [b, `${region}-x`] },
@@ -161,8 +161,8 @@ describe("GCP's preflight", () => {
           "gcloud iam service-accounts create nodes --project other-project",
       ],
     ],
-  ])("finds %s", async (_, wish, expected) => {
-    expect(await told(wish)).toEqual(expected);
+  ])("finds %s", async (_, desired, expected) => {
+    expect(await told(desired)).toEqual(expected);
   });
 
   it("names the region that was meant, and judges nothing in one that is none", async () => {

@@ -19,7 +19,7 @@ export const createRequestId = ({ key, labels }: InstanceSpec, try_: number): st
   uuidV5(creates, JSON.stringify([key.cluster, labels[labelKeys.clusterId] ?? "", key.node, key.attempt, try_]));
 
 /**
- * Of a change that may be wished again later (a stop after a start): drawn once for each wish, and the same in all its repetitions.
+ * Of a change that may be requested again later (a stop after a start): drawn once for each change, and the same in all its repetitions.
  */
 export const drawnRequestId = (random: Random): string =>
   uuidOf(Buffer.from(Array.from({ length: 16 }, () => Math.floor(random() * 256))), 4);

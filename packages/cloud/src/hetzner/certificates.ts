@@ -80,16 +80,16 @@ async function remove(api: HetznerApi, id: number, signal: AbortSignal): Promise
 
 async function upload(
   api: HetznerApi,
-  wish: CertificateUpload,
+  request: CertificateUpload,
   signal: AbortSignal,
   judge: (known: HetznerCertificate) => ManagedCertificate,
 ): Promise<ManagedCertificate> {
   try {
-    return describe(await api.uploadCertificate(wish, signal));
+    return describe(await api.uploadCertificate(request, signal));
   } catch (failure) {
     // Another was faster, or an earlier try of ours was heard: its name is unique, so looking tells.
     const isTold = failedAs(failure, "Conflict") || failedAs(failure, "Transient");
-    const now = isTold ? (await api.certificates(wish.name, signal))[0] : undefined;
+    const now = isTold ? (await api.certificates(request.name, signal))[0] : undefined;
     if (now === undefined) throw failure;
     return judge(now);
   }

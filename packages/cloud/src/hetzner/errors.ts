@@ -35,7 +35,7 @@ const meanings: Readonly<Record<string, Meaning>> = {
 };
 
 /**
- * Without the vendor's word it may be a proxy that speaks, or half of an answer. That a thing is not there, or a wish is wrong, is
+ * Without the vendor's word it may be a proxy that speaks, or half of an answer. That a thing is not there, or a request is wrong, is
  * never taken from such: a page that says 404 must not make a server count as gone.
  */
 function byStatus(status: number): Meaning {
@@ -75,8 +75,8 @@ export function classifyHetzner(response: HttpResponse, now: number): Without<"p
   };
   const meaning = meaningOf(refusal, status);
   if (meaning._tag === "Throttled") {
-    const wished = retryAfterMs(response.headers["retry-after"], now);
-    return wished === null ? { ...meaning, ...context } : { ...meaning, ...context, retryAfter: millis(wished) };
+    const delayMs = retryAfterMs(response.headers["retry-after"], now);
+    return delayMs === null ? { ...meaning, ...context } : { ...meaning, ...context, retryAfter: millis(delayMs) };
   }
   if (meaning._tag === "Quota" && refusal?.limit != null) return { ...meaning, ...context, limit: refusal.limit };
   return { ...meaning, ...context };

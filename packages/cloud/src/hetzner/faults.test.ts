@@ -27,7 +27,7 @@ faultMatrix("Hetzner", {
   },
   spec: hetznerSpec,
   callOf,
-  lifeCalls: asked.filter((name) => !name.startsWith("DELETE")),
+  lifecycleCalls: asked.filter((name) => !name.startsWith("DELETE")),
   sweepCalls: ["GET /servers", "DELETE /servers/{id}", "GET /servers/{id}"],
   secrets,
 });

@@ -1,5 +1,5 @@
 /** Could every server that a cluster may ask for be made with this token: asked without making one. */
-import { passed, refused, type JudgedMachine, type PreflightWish } from "../preflight.ts";
+import { passed, refused, type JudgedMachine, type PreflightRequest } from "../preflight.ts";
 import type { PreflightCheck } from "../provider.ts";
 import type { HetznerApi } from "./api.ts";
 import { makeCatalogue } from "./catalogue.ts";
@@ -13,7 +13,7 @@ export async function preflight(
   region: string,
   machine: JudgedMachine,
   signal: AbortSignal,
-  { machines = [machine], count = 1, nodePort = 7400 }: Partial<PreflightWish<JudgedMachine>> = {},
+  { machines = [machine], count = 1, nodePort = 7400 }: Partial<PreflightRequest<JudgedMachine>> = {},
   now: () => number = Date.now,
 ): Promise<readonly PreflightCheck[]> {
   const catalogue = makeCatalogue(api.client);

@@ -89,7 +89,7 @@ describe("a call", () => {
     expect(sent).toHaveLength(1);
   });
 
-  it("waits as long as the vendor wishes", async () => {
+  it("waits as long as the vendor asks", async () => {
     const { client, clock } = clientOf([answer(429, ""), answer(200, '{"name":"x"}')]);
     await client.call({ ...read, idempotent: false }, never);
     expect(clock.now()).toBe(3000);

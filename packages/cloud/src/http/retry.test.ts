@@ -58,9 +58,9 @@ describe("retries", () => {
     expect(isRepeatable(error(rest), true)).toBe(false);
   });
 
-  it("wait as long as the vendor wishes, and grow otherwise, never past the longest", async () => {
-    const wished = error({ _tag: "Throttled", retryAfter: seconds(30) });
-    expect(await run([wished], false)).toMatchObject({ ended: "done", slept: [30_000] });
+  it("wait as long as the vendor asks, and grow otherwise, never past the longest", async () => {
+    const throttled = error({ _tag: "Throttled", retryAfter: seconds(30) });
+    expect(await run([throttled], false)).toMatchObject({ ended: "done", slept: [30_000] });
     const { slept } = await run(
       Array.from({ length: 7 }, () => busy),
       false,

@@ -64,8 +64,8 @@ export async function withRetries<A>(
     } catch (failure) {
       if (!(failure instanceof CloudFailure) || !isRepeatable(failure.error, idempotent) || tried >= policy.triesMax)
         throw failure;
-      const wished = failure.error._tag === "Throttled" && failure.error.retryAfter ? toMillis(failure.error.retryAfter) : 0;
-      const ms = Math.max(wished, backOffMs(policy, tried, random));
+      const delayMs = failure.error._tag === "Throttled" && failure.error.retryAfter ? toMillis(failure.error.retryAfter) : 0;
+      const ms = Math.max(delayMs, backOffMs(policy, tried, random));
       if (clock.now() + ms > until) throw failure;
       await clock.sleep(ms, signal);
     }

@@ -80,13 +80,17 @@ export function makeLocalCertificates(parts: LocalCertificateParts): Certificate
   };
 }
 
-interface Wish {
+interface DesiredCertificate {
   readonly name: string;
   readonly domains: readonly string[];
   readonly labels: Labels;
 }
 
-async function ensure(parts: LocalCertificateParts, op: string, { name, domains, labels }: Wish): Promise<ManagedCertificate> {
+async function ensure(
+  parts: LocalCertificateParts,
+  op: string,
+  { name, domains, labels }: DesiredCertificate,
+): Promise<ManagedCertificate> {
   const wrong = labelFault(labels) ?? domainsFault(domains);
   if (wrong !== null) throw fault({ _tag: "Invalid", op, message: wrong });
   return exclusively(parts.dir, name, "ensure", async () => {

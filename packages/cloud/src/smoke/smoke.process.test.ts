@@ -87,7 +87,7 @@ describe("npm run smoke", () => {
     expect(vendor.calls).toEqual([]);
   });
 
-  it.concurrent("lives one machine's life and leaves none", async () => {
+  it.concurrent("runs one machine's lifecycle and leaves none", async () => {
     const vendor = fake();
     const { code, out, err } = await smoke(["hetzner"], env(await serve(vendor, "/v1")));
     expect({ code, err }).toEqual({ code: 0, err: "" });

@@ -8,7 +8,7 @@ import { cloudNames } from "@aether/core/config/cloud-settings";
 import { toMillis } from "effect/Duration";
 import { CloudFailure } from "../failure.ts";
 import { processSeams, providerOf } from "../provider-of.ts";
-import { smoke, smokeCluster, smokeWithin } from "./life.ts";
+import { smoke, smokeCluster, smokeWithin } from "./run.ts";
 import { smokeSettings } from "./settings.ts";
 
 const usage = `usage: AETHER_SMOKE=yes npm run smoke -- ${cloudNames.join("|")} [--config cluster.toml]

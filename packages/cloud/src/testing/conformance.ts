@@ -66,7 +66,7 @@ export function conformance(name: string, makeWorld: () => Promise<CloudWorld>):
       expect(answers.filter((answer) => answer.created).length).toBeGreaterThanOrEqual(1);
     });
 
-    it("refuses another wish under a name that is taken", async () => {
+    it("refuses another request under a name that is taken", async () => {
       await made("n1");
       const spec = await world.spec("n1");
       const labels = { ...spec.labels, "aether-extra": "x" };

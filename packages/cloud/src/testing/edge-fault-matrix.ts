@@ -54,7 +54,7 @@ export function edgeFaultMatrix(name: string, subject: EdgeFaultSubject): void {
   it(`${name}'s edge, with a process that is killed after each change in turn`, { timeout: 240_000 }, async () => {
     const isChange = (request: HttpRequest): boolean => subject.changes.includes(subject.callOf(request));
     for (let at = 1, wasKilled = true; wasKilled; at += 1) {
-      if (at > 100) throw new Error("an edge's life does not take that many changes");
+      if (at > 100) throw new Error("an edge's lifecycle does not take that many changes");
       let seen = 0;
       await story((request) => {
         if (!isChange(request)) return undefined;

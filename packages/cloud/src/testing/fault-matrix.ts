@@ -33,8 +33,8 @@ export interface FaultSubject {
   readonly spec: (name: string) => InstanceSpec;
   /** What kind of call a request is. */
   readonly callOf: (request: HttpRequest) => string;
-  /** The kinds of which a whole life makes at least one, and those of a sweep. */
-  readonly lifeCalls: readonly string[];
+  /** The kinds of which a whole lifecycle makes at least one, and those of a sweep. */
+  readonly lifecycleCalls: readonly string[];
   readonly sweepCalls: readonly string[];
   /** What may stand in no error: the token, what is in user data. */
   readonly secrets: readonly string[];
@@ -104,8 +104,8 @@ export function faultMatrix(name: string, subject: FaultSubject): void {
   const all = names.map(subject.spec);
   const mine = clusterLabels(cluster);
 
-  /** All that a node's life asks of the vendor. */
-  const wholeLife = async (client: CloudProvider): Promise<void> => {
+  /** All that a node's lifecycle asks of the vendor. */
+  const wholeLifecycle = async (client: CloudProvider): Promise<void> => {
     const { compute } = client;
     await bringUp(client, all);
     const first = (await run(compute.list(mine))).find((instance) => instance.name === "n1");
@@ -135,11 +135,11 @@ export function faultMatrix(name: string, subject: FaultSubject): void {
   };
 
   describe(`${name} under faults`, () => {
-    describe.each(subject.lifeCalls)("at %s", (call) => {
+    describe.each(subject.lifecycleCalls)("at %s", (call) => {
       it.each(networkFaults)("%s", async (_, fault) => {
         const world = subject.makeWorld(1);
         const plan = faultsAt((request) => subject.callOf(request) === call, fault, 2);
-        await untilDone(secrets, () => world.client(plan), wholeLife);
+        await untilDone(secrets, () => world.client(plan), wholeLifecycle);
         expect(plan.hits()).toBeGreaterThan(0);
         await expectQuiet(world);
         const [first] = await run(world.client().compute.list({ ...mine, [labelKeys.node]: "n1" }));
@@ -160,16 +160,16 @@ export function faultMatrix(name: string, subject: FaultSubject): void {
       });
     });
 
-    it.each(killFaults)("%s, at every request of a whole life and its sweep in turn", { timeout }, async (_, fault) => {
+    it.each(killFaults)("%s, at every request of a whole lifecycle and its sweep in turn", { timeout }, async (_, fault) => {
       for (let at = 0, wasKilled = true; wasKilled; at += 1) {
-        if (at > 500) throw new Error("a life does not take that many requests");
+        if (at > 500) throw new Error("a lifecycle does not take that many requests");
         const world = subject.makeWorld(1);
         let seen = 0;
         const plan: FaultPlan = () => {
           seen += 1;
           return seen === at + 1 ? fault : undefined;
         };
-        await untilDone(secrets, () => world.client(plan), wholeLife);
+        await untilDone(secrets, () => world.client(plan), wholeLifecycle);
         await expectQuiet(world);
         await expectSwept(world, () => world.client(plan));
         wasKilled = seen > at;

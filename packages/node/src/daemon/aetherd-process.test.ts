@@ -21,7 +21,7 @@ class Exited extends Error {
   }
 }
 
-describe("a daemon's life, without its face", () => {
+describe("a daemon's lifecycle, without its HTTP server", () => {
   let folder = "";
   let lines: string[] = [];
   const make = async (endingMs?: number): Promise<Aetherd> => {
@@ -66,19 +66,19 @@ describe("a daemon's life, without its face", () => {
   };
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "aether-life-"));
+    folder = mkdtempSync(join(tmpdir(), "aether-daemon-"));
     lines = [];
   });
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
   it("waits for a folder, is formatted once however often it is asked at once, runs, and ends in order", async () => {
     const d = await make();
-    const life = d.live();
+    const running = d.live();
     await until(d, "waiting");
     expect(ownStatus(d)).toMatchObject({ member: 0, initialised: false });
     const made = await Promise.all([d.bootstrap(bootstrap), d.bootstrap(bootstrap), d.bootstrap(bootstrap)]);
     expect(made.map((m) => ("created" in m ? m.created : m.reason)).filter((created) => created === true)).toEqual([true]);
-    await life;
+    await running;
     await until(d, "running");
     expect(memberAnswer(d)).toMatchObject({ node: "n1", member: 1, cluster });
     expect(await d.bootstrap(bootstrap)).toEqual({ member: 1, created: false });
@@ -98,12 +98,12 @@ describe("a daemon's life, without its face", () => {
   it("retires a folder whose rows reach beyond its log, and waits to join", async () => {
     const run = async (): Promise<Aetherd> => {
       const d = await make();
-      const life = d.live();
+      const running = d.live();
       if (lines.every((line) => !line.includes("formatted"))) {
         await until(d, "waiting");
         await d.bootstrap(bootstrap);
       }
-      await life;
+      await running;
       const settled = (): boolean => {
         const { role, index, last } = memberAnswer(d);
         return role === "leader" && index === last;
@@ -123,27 +123,27 @@ describe("a daemon's life, without its face", () => {
     rmSync(join(folder, "floors.json"), { force: true });
     lines = [];
     const d = await make();
-    const life = d.live();
+    const running = d.live();
     await until(d, "waiting");
     expect(lines.find((line) => line.includes("verdict=lost-belowFloor"))).toMatch(
       /its rows are of entry \d+, but its log ends at \d+/,
     );
     await d.end(exitCodes.done, "the test is over");
-    await life;
+    await running;
   });
 
   it("answers a bootstrap for another cluster with a conflict while it waits", async () => {
     const d = await make();
-    const life = d.live();
+    const running = d.live();
     await until(d, "waiting");
     expect(await d.bootstrap({ ...bootstrap, cluster: { ...cluster, name: "other" } })).toMatchObject({ reason: "conflict" });
     await d.end(exitCodes.done, "the test is over");
-    await life;
+    await running;
   });
 
   it("says what to mend when its folder cannot be written, and is bootstrapped once it can", async () => {
     const d = await make();
-    const life = d.live();
+    const running = d.live();
     await until(d, "waiting");
     mkdirSync(join(folder, "members.json.tmp"));
     const refused = await d.bootstrap(bootstrap);
@@ -151,16 +151,16 @@ describe("a daemon's life, without its face", () => {
     expect(lines.at(-1)).toMatch(/ error format-failed message="EISDIR.+" next=".+"/);
     rmdirSync(join(folder, "members.json.tmp"));
     expect(await d.bootstrap(bootstrap)).toEqual({ member: 1, created: true });
-    await life;
+    await running;
     await d.end(exitCodes.done, "the test is over");
   });
 
   it("ends in time though its disk hangs: others have been told that it is gone", async () => {
     const d = await make(50);
-    const life = d.live();
+    const running = d.live();
     await until(d, "waiting");
     await d.bootstrap(bootstrap);
-    await life;
+    await running;
     await until(d, "running");
     if (d.phase.p !== "running") throw new Error("it does not run");
     const { member } = d.phase.services;

@@ -33,7 +33,7 @@ export interface Outcome {
 export interface CallParts {
   readonly compute: Pick<CloudProvider["compute"], "ensure" | "get" | "power" | "delete">;
   readonly joins: Pick<Joins, "joinFileOf" | "specOf" | "identityOf">;
-  readonly enrol: (wish: Enrol) => Promise<"enrolled" | "already">;
+  readonly enrol: (request: Enrol) => Promise<"enrolled" | "already">;
   /** Whom the new node asks first, as the rows say now. */
   readonly seeds: (node: string) => Parameters<Joins["identityOf"]>[0]["seeds"];
   /** Whether a machine could stand somewhere else, where none was refused since one had room. */

@@ -14,7 +14,7 @@ export interface OperationDeps {
   readonly registry: Registry;
 }
 
-/** A read's wish: "stale" answers from this member's own rows at once. */
+/** A read's consistency: "stale" answers from this member's own rows at once. */
 export type Consistency = "linearizable" | "stale";
 
 export interface Asked {

@@ -19,7 +19,7 @@ import {
   removeFolders,
   runOn,
   settingsOf,
-  wishOf,
+  requestOf,
 } from "./testing/recovering.ts";
 
 afterEach(removeFolders);
@@ -31,12 +31,12 @@ describe("a recovery that cannot be", () => {
     cpSync(join(old.dir, "log"), older, { recursive: true });
     await old.set("app/a", 1);
     await old.commit();
-    expect(await prepareRecovery(wishOf(old.dir))).toMatchObject({ unusable: "busy" });
+    expect(await prepareRecovery(requestOf(old.dir))).toMatchObject({ unusable: "busy" });
     await old.close();
     const other = { dir: makeFolder() };
     await writeIdentity(other.dir, { ...oldIdentity, nodeId: 3 });
     const empty = makeFolder();
-    expect(await prepareRecovery(wishOf(empty))).toMatchObject({ unusable: "nothing" });
+    expect(await prepareRecovery(requestOf(empty))).toMatchObject({ unusable: "nothing" });
     const healthy = partsOf(old.dir);
     const spoilt: (readonly [string, (dir: string) => void, object])[] = [
       [
@@ -74,7 +74,7 @@ describe("a recovery that cannot be", () => {
       cpSync(old.dir, dir, { recursive: true });
       spoil(dir);
       const before = partsOf(dir);
-      expect(await prepareRecovery(wishOf(dir)), name).toMatchObject(wanted);
+      expect(await prepareRecovery(requestOf(dir)), name).toMatchObject(wanted);
       expect(partsOf(dir), name).toEqual(before);
       expect(existsSync(join(dir, "recovering")), name).toBe(false);
     }
@@ -89,7 +89,7 @@ describe("a recovery that cannot be", () => {
     await old.close();
     rmSync(join(old.dir, "state"), { recursive: true });
     rmSync(join(old.dir, "snap"), { recursive: true });
-    expect(await prepareRecovery(wishOf(old.dir))).toMatchObject({
+    expect(await prepareRecovery(requestOf(old.dir))).toMatchObject({
       unusable: "damaged",
       why: expect.stringContaining("the log begins at") as string,
     });

@@ -18,7 +18,7 @@ import { writePeerAddresses } from "../member/peer-addresses.ts";
 import { copyParts } from "./copy-parts.ts";
 import { readRecovered, type RecoveredFile, writeRecovered } from "./recovered-file.ts";
 
-export interface RecoverFolderWish {
+export interface RecoverFolderRequest {
   /** The data folder that is left. */
   readonly source: string;
   /** The data folder that the new member will have; the same, unless the disk was brought from elsewhere. */
@@ -59,8 +59,8 @@ const recoveringFolder = (dataDir: string): string => join(dataDir, "recovering"
 const parts = ["log", "guard", "state", "snap", "members.json", "floors.json", "identity.json"];
 
 /** Makes the new member's parts beside the old ones. Nothing that was there is changed; the folders stay locked until commit or discard. */
-export async function prepareRecovery(wish: RecoverFolderWish): Promise<PreparedRecovery | FolderUnusable> {
-  const { source, target } = wish;
+export async function prepareRecovery(request: RecoverFolderRequest): Promise<PreparedRecovery | FolderUnusable> {
+  const { source, target } = request;
   const found = await inspectFolder(source);
   if (found.state === "unformatted") return nothingIn(source);
   if (found.state !== "formatted")
@@ -79,13 +79,13 @@ export async function prepareRecovery(wish: RecoverFolderWish): Promise<Prepared
     if (fresh) await rm(target, { recursive: true, force: true });
   };
   try {
-    const made = await makeParts(wish, found.identity);
+    const made = await makeParts(request, found.identity);
     if ("unusable" in made) await discard();
     if ("unusable" in made) return made;
     const commit = async (): Promise<string> => {
       decided = true;
       try {
-        return await putInPlace(wish, made);
+        return await putInPlace(request, made);
       } finally {
         await unlock();
       }
@@ -131,8 +131,8 @@ async function lockAll(folders: readonly string[]): Promise<readonly FolderLock[
   return held;
 }
 
-async function makeParts(wish: RecoverFolderWish, from: FolderIdentity): Promise<FolderReport | Unusable> {
-  const { source, target, clusterId, address, actor, now, onStep = goOn } = wish;
+async function makeParts(request: RecoverFolderRequest, from: FolderIdentity): Promise<FolderReport | Unusable> {
+  const { source, target, clusterId, address, actor, now, onStep = goOn } = request;
   const making = recoveringFolder(target);
   await rm(making, { recursive: true, force: true });
   await onStep("copy");
@@ -151,7 +151,7 @@ async function makeParts(wish: RecoverFolderWish, from: FolderIdentity): Promise
 }
 
 /** From its first write on it is decided: whatever happens, running it again goes on, see {@link finishRecovery}. */
-async function putInPlace({ target, clusterId, onStep = goOn }: RecoverFolderWish, report: FolderReport): Promise<string> {
+async function putInPlace({ target, clusterId, onStep = goOn }: RecoverFolderRequest, report: FolderReport): Promise<string> {
   const retired = await freeName(target, report.member.old);
   const file: RecoveredFile = { state: "moving", clusterId, member: report.member.id, retired, report };
   await onStep("decide");

@@ -20,7 +20,7 @@ export interface Session {
   /** Why the agent cannot follow its view. Its heartbeats do not count then. */
   fault: string | undefined;
   telemetry: { readonly sample: unknown; readonly at: number } | null;
-  /** Whether its receipts, or its wish to leave, are on their way into the log. */
+  /** Whether its receipts, or its request to leave, are on their way into the log. */
   recording: boolean;
   leaving: boolean;
 }

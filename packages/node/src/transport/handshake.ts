@@ -1,5 +1,5 @@
 /**
- * The first message on every connection between members, both ways: who I am, whom I mean, and which life of mine this
+ * The first message on every connection between members, both ways: who I am, whom I mean, and which incarnation of mine this
  * is. A member that hears something it does not like closes with a code that says what.
  */
 import { parseAddress } from "@aether/core/kernel/address";
@@ -99,7 +99,7 @@ export function judgeHello(j: HelloJudge, hello: Hello, name: string, expected: 
 }
 
 /**
- * Which life of each member is believed. Of two processes under one id the one that started later stays, for as long as
+ * Which incarnation of each member is believed. Of two processes under one id the one that started later stays, for as long as
  * it is heard; once it has been silent for long, an earlier number is believed too, because it may come from a restart
  * whose clock went back.
  */
@@ -111,7 +111,7 @@ export class Incarnations {
     this.#o = o;
   }
 
-  /** False for a life that has been outlived. */
+  /** False for an incarnation that a later one has replaced. */
   admit(id: NodeId, incarnation: number): boolean {
     const current = this.#current.get(id);
     if (incarnation === current) return true;
@@ -127,6 +127,6 @@ export interface IncarnationsOptions {
   /** Milliseconds since the member was heard, null if never. */
   readonly silentMs: (id: NodeId) => number | null;
   readonly forgetMs: number;
-  /** Another life than before is believed from now on. */
+  /** Another incarnation than before is believed from now on. */
   readonly onOutlived: (id: NodeId, current: number) => void;
 }

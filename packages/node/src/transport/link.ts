@@ -153,7 +153,7 @@ export class Link {
     ping(c, now);
   }
 
-  /** Ends a connection to another life of the peer than the one that is believed now. */
+  /** Ends a connection to another incarnation of the peer than the one that is believed now. */
   outlive(current: number): void {
     if (this.#connection?.open === true && this.#connection.incarnation !== current) this.#drop("another incarnation");
   }

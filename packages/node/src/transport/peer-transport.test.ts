@@ -246,15 +246,15 @@ describe("the handshake between members", () => {
     expect(isOpen(newer, 1)).toBe(true);
   });
 
-  it("takes a member back whose clock went back, once its earlier life has been silent for a while", async () => {
+  it("takes a member back whose clock went back, once its earlier incarnation has been silent for a while", async () => {
     const one = await start({ id: 1, limits: { incarnationForgetMs: 400 } });
     const before = await start({ id: 2, incarnation: 200 });
     before.transport.setPeers([{ id: 1, address: one.address }]);
-    await until("the first life is in", () => isOpen(before, 1));
+    await until("the first incarnation is in", () => isOpen(before, 1));
     await before.kill();
     const after = await start({ id: 2, incarnation: 100, limits: { refusedRedialMs: 100 } });
     after.transport.setPeers([{ id: 1, address: one.address }]);
-    await until("the second life is in", () => isOpen(after, 1));
+    await until("the second incarnation is in", () => isOpen(after, 1));
     expect(one.events.some((e) => e.e === "refused" && e.why === "olderIncarnation")).toBe(true);
   });
 

@@ -4,7 +4,7 @@ import type { RaftState } from "./state.ts";
 
 type Request = Extract<Msg, { t: "vote" | "preVote" }>;
 
-/** Why this member starts an election: by its own timer or a caller's wish, or because its leader hands over. */
+/** Why this member starts an election: by its own timer or a caller's request, or because its leader hands over. */
 export type Campaign = "timer" | "transfer";
 
 /**

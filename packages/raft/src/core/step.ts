@@ -13,7 +13,7 @@ import { setSick, tickStall } from "./stall.ts";
 import type { RaftState } from "./state.ts";
 import { startTransfer, tickTransfer } from "./transfer.ts";
 
-/** Takes one input into the state. The outcome is the answer to a proposal, or the refusal of a wish. */
+/** Takes one input into the state. The outcome is the answer to a proposal, or the refusal of a request. */
 export function step(r: RaftState, i: Input): Outcome | undefined {
   switch (i.k) {
     case "recv":

@@ -33,7 +33,7 @@ import { Outgoing } from "./outgoing.ts";
 import { PeerBook } from "./peer-book.ts";
 import { PendingOperations } from "./pending-operations.ts";
 import { ReadBarriers } from "./read-barriers.ts";
-import { SnapshotKeeper } from "./snapshot-keeper.ts";
+import { SnapshotController } from "./snapshot-controller.ts";
 import { Succession } from "./succession.ts";
 import { Ticker } from "./ticker.ts";
 
@@ -49,7 +49,7 @@ export class MemberLoop implements Driver {
   readonly #apply: ApplyQueue;
   readonly #reads: ReadBarriers;
   readonly #operations: PendingOperations;
-  readonly #keeper: SnapshotKeeper;
+  readonly #snapshots: SnapshotController;
   readonly #peers: PeerBook;
   readonly #ticker: Ticker;
   readonly #succession: Succession;
@@ -84,7 +84,7 @@ export class MemberLoop implements Driver {
     });
     this.#reads = new ReadBarriers(clock, Math.floor(parts.rng() * 2 ** 48), (key) => this.#core.step({ k: "read", key }));
     this.#operations = new PendingOperations(clock);
-    this.#keeper = new SnapshotKeeper({
+    this.#snapshots = new SnapshotController({
       stateMachine,
       snapshots,
       transport,
@@ -153,7 +153,7 @@ export class MemberLoop implements Driver {
   async compact(upTo: Index): Promise<void> {
     const { log, snapshots, stateMachine } = this.#parts;
     const newest = snapshots.latest()?.id.index ?? 0;
-    const limit = Math.min(upTo, stateMachine.applied, newest, this.#keeper.pinned());
+    const limit = Math.min(upTo, stateMachine.applied, newest, this.#snapshots.pinned());
     if (this.#stopped !== null || limit < log.view.first()) return;
     try {
       await log.compact(limit);
@@ -166,7 +166,7 @@ export class MemberLoop implements Driver {
 
   snapshot(): Promise<SnapMeta> {
     if (this.#stopped !== null) return Promise.reject(new Error("the raft driver is stopped"));
-    return this.#keeper.create();
+    return this.#snapshots.create();
   }
 
   refreshPeers(): void {
@@ -192,7 +192,7 @@ export class MemberLoop implements Driver {
     this.#operations.stop();
     // Without peers every outgoing stream breaks, so that waiting for them ends.
     transport.setPeers([]);
-    await Promise.all([this.#writer.close(), this.#keeper.stop()]);
+    await Promise.all([this.#writer.close(), this.#snapshots.stop()]);
   }
 
   /** The end of this member: nothing is sent, written or answered after it. */
@@ -284,13 +284,13 @@ export class MemberLoop implements Driver {
     for (const key of r.readsFailed) this.#reads.failed(key);
     if (r.dropped.length > 0) stateMachine.onDropped(r.dropped);
     if (r.role !== null) this.#roleChanged(r.role);
-    for (const { to, atLeast } of r.snapshotTo) this.#keeper.serve(to, atLeast, this.#role.term);
+    for (const { to, atLeast } of r.snapshotTo) this.#snapshots.serve(to, atLeast, this.#role.term);
   }
 
   #roleChanged(role: Role): void {
     this.#role = role;
     this.#unappliedBytes = 0;
-    if (role.state !== "leader") this.#keeper.forgetWaiting();
+    if (role.state !== "leader") this.#snapshots.forgetWaiting();
     this.#operations.roleChanged(this.#parts.id, role);
     if (role.leader !== 0) this.#reads.leaderKnown();
     this.#parts.stateMachine.onRole(role);
@@ -334,7 +334,7 @@ export class MemberLoop implements Driver {
   }
 
   async #restoreNow(m: SnapMeta): Promise<void> {
-    await this.#apply.restore(m, () => this.#keeper.restore(m));
+    await this.#apply.restore(m, () => this.#snapshots.restore(m));
     this.#operations.appliedTo(m.id.index);
     this.#reads.appliedTo(m.id.index);
     this.#peers.membership(m.membership);

@@ -80,7 +80,7 @@ describe("read barriers of a cluster", () => {
     expect(follower.machine.content.applied.index).toBeGreaterThanOrEqual(index);
   });
 
-  it("ask their leader under keys that no earlier life of the member has used: an answer may come late", async () => {
+  it("ask their leader under keys that no earlier run of the member has used: an answer may come late", async () => {
     const clock = start([1, 2, 3]);
     const leader = await cluster.elected();
     await cluster.agreed();
@@ -89,7 +89,7 @@ describe("read barriers of a cluster", () => {
     cluster.network.tap(({ from, m }) => {
       if (from === follower && m.t === "readIndex") keys.push(m.key);
     });
-    for (let life = 0; life < 3; life += 1) {
+    for (let run = 0; run < 3; run += 1) {
       const read = cluster.member(follower).node.readBarrier(5_000);
       await clock.advance(500);
       await read;

@@ -18,7 +18,7 @@ const cluster = { id: "ab".repeat(16), name: "home" };
 const seeds = 60;
 
 /** A disk, and one process after the other that works on it. */
-class Life {
+class Run {
   readonly stream: Stream;
   private readonly world = new World();
   private readonly disk = new FileTree();
@@ -62,20 +62,20 @@ class Life {
 type Tree = Parameters<typeof Repository.create>[1];
 
 /** A backup of the bench, after which everything is looked at. */
-async function backUp(life: Life, bench: RulesBench, tree: Tree): Promise<string | undefined> {
-  const given = { dir: "backup.git", store: plainStore(bench), registry, cluster, pace: noPace, timing: life.timing };
+async function backUp(run: Run, bench: RulesBench, tree: Tree): Promise<string | undefined> {
+  const given = { dir: "backup.git", store: plainStore(bench), registry, cluster, pace: noPace, timing: run.timing };
   const writer = await BackupWriter.open({ ...given, ...(tree === undefined ? {} : { tree }) });
   return (await writer.backup("simulated", { force: true }))?.commit;
 }
 
 /** The newest commit, null for none. Throws when anything of it is not what was written. */
-async function newest(life: Life, tree: Tree): Promise<string | null> {
+async function newest(run: Run, tree: Tree): Promise<string | null> {
   // the disk may have failed before there was one
   const repository = await Repository.open("backup.git", tree).catch(orMissing);
   const head = (await repository?.head()) ?? null;
   if (repository === undefined || head === null) return null;
   for await (const { oid } of repository.log(1_000)) {
-    const { sound, faults } = await new BackupReader(repository, registry, noPace, life.timing).verify(oid);
+    const { sound, faults } = await new BackupReader(repository, registry, noPace, run.timing).verify(oid);
     if (!sound) throw new Error(JSON.stringify(faults));
   }
   return head;
@@ -90,19 +90,19 @@ interface Ends {
 async function powerCuts(lies: boolean): Promise<Ends> {
   const ends = { old: 0, new: 0, errors: 0 };
   for (let seed = 0; seed < seeds; seed++) {
-    const life = new Life(seed, lies);
+    const run = new Run(seed, lies);
     const bench = readyCluster(3);
     const commits: string[] = [];
     for (let backup = 0; backup < 4; backup++) {
       bench.try({ type: "SetSetting", id: `app/${backup}`, value: "x".repeat(backup * 700), description: "" });
       const before = commits.at(-1) ?? null;
-      const cut = backup === 0 ? Number.POSITIVE_INFINITY : 1 + life.stream.below(90);
+      const cut = backup === 0 ? Number.POSITIVE_INFINITY : 1 + run.stream.below(90);
       const packs = seed % 3 === 0;
-      const made = await life
+      const made = await run
         .lives(cut, seed % 2 === 0 ? 0 : 0.01, async (tree) => {
-          const commit = await backUp(life, bench, tree);
+          const commit = await backUp(run, bench, tree);
           if (packs)
-            await consolidate(await Repository.open("backup.git", tree), { pace: noPace, always: true, timing: life.timing });
+            await consolidate(await Repository.open("backup.git", tree), { pace: noPace, always: true, timing: run.timing });
           return commit;
         })
         .catch((error: Error) => {
@@ -110,14 +110,14 @@ async function powerCuts(lies: boolean): Promise<Ends> {
           ends.errors++;
           return "died" as const;
         });
-      const head = await life.lives(Number.POSITIVE_INFINITY, 0, (tree) => newest(life, tree));
+      const head = await run.lives(Number.POSITIVE_INFINITY, 0, (tree) => newest(run, tree));
       if (made === "died" || made === undefined) ends[head === before ? "old" : "new"]++;
       else expect(head, `${seed}`).toBe(made);
       if (head !== null && head !== before) commits.push(head);
     }
     // whoever comes next can go on
-    expect(await life.lives(Number.POSITIVE_INFINITY, 0, (tree) => backUp(life, bench, tree))).toMatch(/^[0-9a-f]{40}$/);
-    expect(await life.lives(Number.POSITIVE_INFINITY, 0, (tree) => newest(life, tree))).not.toBe(commits.at(-1));
+    expect(await run.lives(Number.POSITIVE_INFINITY, 0, (tree) => backUp(run, bench, tree))).toMatch(/^[0-9a-f]{40}$/);
+    expect(await run.lives(Number.POSITIVE_INFINITY, 0, (tree) => newest(run, tree))).not.toBe(commits.at(-1));
   }
   return ends;
 }

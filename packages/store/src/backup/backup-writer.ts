@@ -14,7 +14,7 @@ import { BranchMoved, Repository } from "../git/repository.ts";
 import { Steps } from "../git/steps.ts";
 import { noPace, sharingPace, type Pace } from "../pace.ts";
 import type { EventStore, LogPosition, StoreTiming } from "../types.ts";
-import { checkFollows, codecVersionAt, CommitMaker, type CommitMade, type Head } from "./commit-maker.ts";
+import { checkFollows, codecVersionAt, CommitBuilder, type CommitMade, type Head } from "./commit-builder.ts";
 import { Gathered, idOf, nounOf, type Thing } from "./gathered.ts";
 import { manifestOf } from "./reading.ts";
 import type { BackupMade } from "./types.ts";
@@ -129,13 +129,13 @@ export class BackupWriter {
       const [noun, id] = [nounOf(thing), idOf(thing)];
       return { noun, id, stored: store.world.get(noun, id) };
     });
-    const maker = this.maker(head, moment, false, noPace);
-    if (!force && !(await maker.wantsOther(things))) {
+    const builder = this.builder(head, moment, false, noPace);
+    if (!force && !(await builder.wantsOther(things))) {
       this.gathered.seen(moment.index);
       return null;
     }
-    for (const thing of things) await maker.take(thing);
-    return { made: await maker.finish(cause), moment, changed: maker.changes.total };
+    for (const thing of things) await builder.take(thing);
+    return { made: await builder.finish(cause), moment, changed: builder.changes.total };
   }
 
   /** All rows, or those of many things, as they were a moment ago. */
@@ -146,19 +146,19 @@ export class BackupWriter {
     try {
       // none that had changed by the frozen log position is missing, and of those that changed since the frozen row is taken
       const wanted = all ? null : new Set(this.gathered.things());
-      const maker = this.maker(head, frozen, all, pace);
+      const builder = this.builder(head, frozen, all, pace);
       for await (const rows of frozen.rows(wanted === null ? undefined : (thing) => wanted.has(thing)))
         for (const { noun, stored } of rows) {
-          await maker.take({ noun, id: stored.id, stored });
+          await builder.take({ noun, id: stored.id, stored });
           wanted?.delete(`${noun}/${stored.id}`);
         }
-      for (const thing of wanted ?? []) await maker.take({ noun: nounOf(thing), id: idOf(thing), stored: undefined });
-      await maker.close();
-      if (force || maker.changes.total > 0)
-        return { made: await maker.finish(cause), moment: frozen, changed: maker.changes.total };
-      await maker.abandon();
+      for (const thing of wanted ?? []) await builder.take({ noun: nounOf(thing), id: idOf(thing), stored: undefined });
+      await builder.close();
+      if (force || builder.changes.total > 0)
+        return { made: await builder.finish(cause), moment: frozen, changed: builder.changes.total };
+      await builder.abandon();
       this.head = all ? head : null;
-      if (all) this.gathered.compared(frozen.index, maker.seenOnly);
+      if (all) this.gathered.compared(frozen.index, builder.seenOnly);
       else this.gathered.seen(frozen.index);
       return null;
     } finally {
@@ -166,13 +166,13 @@ export class BackupWriter {
     }
   }
 
-  private maker(head: Head, moment: LogPosition, all: boolean, pace: Pace): CommitMaker {
+  private builder(head: Head, moment: LogPosition, all: boolean, pace: Pace): CommitBuilder {
     const { registry, cluster, dir, timing, store } = this.options;
     const recoveries = theCluster(store.world)?.row.recoveries ?? [];
     const before = recoveries.map(({ clusterId }) => clusterId);
     checkFollows(head, moment, cluster, before, dir);
     const tell = (thing: Thing, file: string | null): void => this.gathered.remember(thing, file);
-    return new CommitMaker({
+    return new CommitBuilder({
       repository: this.repository,
       registry,
       cluster,

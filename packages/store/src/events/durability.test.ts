@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
 import { Kind } from "@aether/raft/types";
 import { boxRegistry, filled } from "./testing/box-noun.ts";
-import { HandLog, OneMember, operator, picture, someLife } from "./testing/one-member.ts";
+import { HandLog, OneMember, operator, picture, someHistory } from "./testing/one-member.ts";
 import type { MemberOptions } from "./testing/one-member.ts";
 import { encodeEntry } from "./entry-codec.ts";
 import { sessionLimits } from "./sessions.ts";
@@ -147,7 +147,7 @@ describe("the flush behind the apply", () => {
       return bytes;
     };
     let asked = 0;
-    const life = async (requests: number): Promise<void> => {
+    const runRequests = async (requests: number): Promise<void> => {
       for (const until = asked + requests; asked < until; asked++) {
         const request = { client: `c${asked % 64}`, id: `r${asked}`, fingerprint: "f", version: 1 };
         m.append(0, encodeEntry({ at: 1_000, actor: operator, cause: "FillBox", request, events: [filled("a", asked)] }));
@@ -156,9 +156,9 @@ describe("the flush behind the apply", () => {
       }
       m.commit();
     };
-    await life(sessionLimits.window);
+    await runRequests(sessionLimits.window);
     const full = await answersOnDisk();
-    await life(30_000);
+    await runRequests(30_000);
     const before = picture(m);
     expect(m.store.stats().sessions).toBe(sessionLimits.window);
     // at most one flush of them may be out of the window already
@@ -186,7 +186,7 @@ describe("the flush behind the apply", () => {
 describe("after a restart", () => {
   it("the world is the same, read from rows alone", async () => {
     const m = await leading();
-    await someLife(m);
+    await someHistory(m);
     const before = picture(m);
     await m.restart();
     expect(m.store.stateMachine.applied).toBe(153);
@@ -195,7 +195,7 @@ describe("after a restart", () => {
 
   it("and once more, though nothing happened in between", async () => {
     const m = await leading();
-    await someLife(m);
+    await someHistory(m);
     const before = picture(m);
     for (let i = 0; i < 3; i++) {
       await m.restart();
@@ -205,7 +205,7 @@ describe("after a restart", () => {
 
   it("a killed member replays from the log what it had not flushed", async () => {
     const m = await leading({ flushMs: 60_000 });
-    await someLife(m);
+    await someHistory(m);
     await m.store.flush();
     m.fill(70);
     m.commit();
@@ -241,7 +241,7 @@ describe("a state folder that is damaged", () => {
   it("is rebuilt from snapshot and log; no byte flipped anywhere ever shows as wrong data", async () => {
     const told: string[] = [];
     const m = await leading({ onRecovered: (why) => told.push(why) });
-    await someLife(m);
+    await someHistory(m);
     await m.snapshot();
     m.fill(50);
     m.commit();
@@ -275,7 +275,7 @@ describe("a state folder that is damaged", () => {
   it("is noticed when a record is missing, and kept aside for forensics", async () => {
     const told: string[] = [];
     const m = await leading({ onRecovered: (why) => told.push(why) });
-    await someLife(m);
+    await someHistory(m);
     const before = picture(m);
     await m.store.close();
     const db = await openLevelState(m.state);

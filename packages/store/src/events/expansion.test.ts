@@ -20,8 +20,8 @@ const turns = async (n = 30): Promise<void> => {
   for (let i = 0; i < n; i++) await new Promise(setImmediate);
 };
 
-/** The log of a life with a restore that is applied after one that is not, and entries on both sides of it. */
-async function wholeLife(): Promise<OneMember> {
+/** The log of a run with a restore that is applied after one that is not, and entries on both sides of it. */
+async function wholeRun(): Promise<OneMember> {
   const member = await started(arranged());
   await staged(member, "r1", [desired("a", 1, "dropped")]);
   await staged(member, "r2", [desired("a", 1, "restored"), gone("b", 1)], [desired("d", 0, { deep: [1] })]);
@@ -109,7 +109,7 @@ describe("an entry that stands for others", () => {
 
 describe("a restore in the log", () => {
   it("makes one state wherever a member died, however its entries came", async () => {
-    const leader = await wholeLife();
+    const leader = await wholeRun();
     const wanted = pictureOf(leader);
     const last = leader.log.last().index;
     for (let cut = 1; cut < last; cut++) {
@@ -125,7 +125,7 @@ describe("a restore in the log", () => {
   });
 
   it("makes the same state at a member that begins with a snapshot, also one from the middle of staging", async () => {
-    const leader = await wholeLife();
+    const leader = await wholeRun();
     const wanted = pictureOf(leader);
     for (let at = 5; at <= leader.log.last().index; at++) {
       const giving = await follower(leader);
@@ -178,7 +178,7 @@ describe("a watch of a thing", () => {
   });
 
   it("is told of a restore that may have been about it, where the history begins later", async () => {
-    const leader = await wholeLife();
+    const leader = await wholeRun();
     const at = leader.log.last().index;
     const meta = await leader.snapshot();
     const taking = await started(OneMember.start({ registry }));

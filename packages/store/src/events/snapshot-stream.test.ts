@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
 import { openSnapshots, readRows } from "../snapshots.ts";
 import type { StateDb } from "./state-db.ts";
-import { OneMember, carry, picture, someLife } from "./testing/one-member.ts";
+import { OneMember, carry, picture, someHistory } from "./testing/one-member.ts";
 import type { MemberOptions } from "./testing/one-member.ts";
 
 const members: OneMember[] = [];
@@ -20,7 +20,7 @@ afterEach(async () => {
 describe("a snapshot", () => {
   it("makes another member equal, answers to old requests included", async () => {
     const leader = await leading();
-    await someLife(leader);
+    await someHistory(leader);
     const meta = await leader.snapshot();
     expect(meta).toMatchObject({ id: { index: 153, term: 1 }, digest: leader.store.stateDigest().digest });
     const other = await OneMember.start();
@@ -65,7 +65,7 @@ describe("a snapshot", () => {
       },
     });
     const m = await leading({ wrapDb: spoilt });
-    await someLife(m);
+    await someHistory(m);
     await m.snapshot();
     expect(m.fatal?.name).toBe("Damaged");
     expect(m.snapshots.latest()).toBeNull();
@@ -74,7 +74,7 @@ describe("a snapshot", () => {
 
   it("wins over a flush of the state that it replaces", async () => {
     const leader = await leading();
-    await someLife(leader);
+    await someHistory(leader);
     const meta = await leader.snapshot();
     const other = await OneMember.start({ flushMs: 60_000 });
     members.push(other);
@@ -91,7 +91,7 @@ describe("a snapshot", () => {
 
   it("does not stop apply while it is streamed, and is of one moment", async () => {
     const m = await leading();
-    await someLife(m);
+    await someHistory(m);
     const streaming = m.snapshot();
     await new Promise(setImmediate);
     m.fill(200);
@@ -109,7 +109,7 @@ describe("a snapshot", () => {
 
   it("installed but not yet restored when the process died is restored at open", async () => {
     const leader = await leading();
-    await someLife(leader);
+    await someHistory(leader);
     const meta = await leader.snapshot();
     const other = await OneMember.start();
     members.push(other);
@@ -122,7 +122,7 @@ describe("a snapshot", () => {
 
   it("installed but not yet restored is also found when a newer one was on its way in", async () => {
     const leader = await leading();
-    await someLife(leader);
+    await someHistory(leader);
     const meta = await leader.snapshot();
     const then = picture(leader);
     leader.fill(10);
@@ -141,7 +141,7 @@ describe("a snapshot", () => {
 
   it("received, but not yet taken into the log when the process died, is left alone at open", async () => {
     const leader = await leading();
-    await someLife(leader);
+    await someHistory(leader);
     const meta = await leader.snapshot();
     const behind = await OneMember.start();
     const astray = await OneMember.start();
@@ -164,7 +164,7 @@ describe("a snapshot", () => {
 
   it("cut off at any write leaves the old state or the new one", async () => {
     const leader = await leading();
-    await someLife(leader);
+    await someHistory(leader);
     leader.fill(2_000, 2_000);
     leader.commit();
     const meta = await leader.snapshot();
@@ -200,7 +200,7 @@ describe("a snapshot", () => {
 
   it("whose records were tampered with is not taken", async () => {
     const leader = await leading();
-    await someLife(leader);
+    await someHistory(leader);
     const meta = await leader.snapshot();
     const tampered = { ...meta, digest: meta.digest.replace(/^./, (c) => (c === "0" ? "1" : "0")) };
     const wrong = await leader.snapshots.create(meta.id, meta.membership, tampered.digest, readRows(leader.snapshots, meta));

@@ -12,7 +12,7 @@ import {
   withGeneration,
 } from "./state-db.ts";
 import type { Pair, StateDb, StateOp } from "./state-db.ts";
-import { OneMember, carry, picture, someLife } from "./testing/one-member.ts";
+import { OneMember, carry, picture, someHistory } from "./testing/one-member.ts";
 import { seal, unseal } from "./value-codec.ts";
 
 const members: OneMember[] = [];
@@ -39,7 +39,7 @@ async function liveOn(m: OneMember): Promise<void> {
 async function grown(told: string[]): Promise<OneMember> {
   const m = await started(told);
   m.lead();
-  await someLife(m);
+  await someHistory(m);
   await m.store.flush();
   await liveOn(m);
   return m;
@@ -49,7 +49,7 @@ async function grown(told: string[]): Promise<OneMember> {
 async function restored(told: string[]): Promise<OneMember> {
   const leader = await started();
   leader.lead();
-  await someLife(leader);
+  await someHistory(leader);
   const meta = await leader.snapshot();
   const m = await started(told);
   await carry(meta, leader.snapshots, m.snapshots);
@@ -159,7 +159,7 @@ describe("a record that goes bad under a running store", () => {
       const m = await OneMember.start({ flushMs: 60_000, onRecovered: (why) => told.push(why), wrapDb });
       members.push(m);
       m.lead();
-      await someLife(m);
+      await someHistory(m);
       await m.store.flush();
       await liveOn(m);
       const [before, read] = [picture(m), await reads[kind](m)];

@@ -18,7 +18,7 @@ import { encodeRow } from "./row-table.ts";
 import type { Rows, TakenRow } from "./rows.ts";
 import { bareKey, keyNumber, kindRange, metaKey, numberKey, rowKey, withGeneration } from "./state-db.ts";
 import type { StateDb, StateOp, StateView } from "./state-db.ts";
-import { SumKeeper, encodeMeta, headOf } from "./state-meta.ts";
+import { RunningSum, encodeMeta, headOf } from "./state-meta.ts";
 import type { StateMeta } from "./state-meta.ts";
 import { Damaged, unseal } from "./value-codec.ts";
 
@@ -35,7 +35,7 @@ export class StateDisk {
   private meta: StateMeta;
   /** The entry up to which everything is on disk. */
   durable: EntryId;
-  private sum: SumKeeper;
+  private sum: RunningSum;
   private packs: Packs;
   private readonly timing: StoreTiming;
   private readonly buffer = new FlushBuffer();
@@ -47,7 +47,7 @@ export class StateDisk {
     this.timing = timing;
     this.meta = meta;
     this.durable = meta.applied;
-    this.sum = new SumKeeper(meta.disk);
+    this.sum = new RunningSum(meta.disk);
     this.packs = packs;
   }
 
@@ -91,7 +91,7 @@ export class StateDisk {
   adopt(meta: StateMeta, packs: Packs): void {
     this.meta = meta;
     this.durable = meta.applied;
-    this.sum = new SumKeeper(meta.disk);
+    this.sum = new RunningSum(meta.disk);
     this.packs = packs;
   }
 

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { liveUpTo, openLife } from "./testing/endless-life.ts";
+import { liveUpTo, openRun } from "./testing/endless-run.ts";
 
 let dir: string;
 beforeEach(async () => {
@@ -11,9 +11,9 @@ beforeEach(async () => {
 });
 afterEach(() => rm(dir, { recursive: true, force: true }));
 
-/** Runs the life in a process of its own, kills it after `ms` of life, and gives what it said it had flushed last. */
-async function lifeUntilKilled(ms: number): Promise<number> {
-  const script = join(import.meta.dirname, "testing/endless-life.ts");
+/** Starts the run in a process of its own, kills it after `ms`, and gives what it said it had flushed last. */
+async function runUntilKilled(ms: number): Promise<number> {
+  const script = join(import.meta.dirname, "testing/endless-run.ts");
   const child = spawn(process.execPath, [script, dir], { stdio: ["ignore", "pipe", "inherit"] });
   let said = "";
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
@@ -30,9 +30,9 @@ describe("a state folder whose process is killed while it works", () => {
   it("holds exactly the world at some entry, no earlier than the last flush, every time", async () => {
     let before = 0;
     for (const ms of [20, 90, 160, 310, 470]) {
-      const flushed = await lifeUntilKilled(ms);
-      const store = await openLife(dir, 60_000);
-      const fresh = await openLife(join(dir, "fresh"), 60_000);
+      const flushed = await runUntilKilled(ms);
+      const store = await openRun(dir, 60_000);
+      const fresh = await openRun(join(dir, "fresh"), 60_000);
       try {
         expect(store.applied).toBe(store.stateMachine.applied);
         expect(store.applied).toBeGreaterThanOrEqual(Math.max(before, flushed));

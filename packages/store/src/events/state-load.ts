@@ -10,7 +10,7 @@ import { noPacks } from "./pack-list.ts";
 import type { Packs } from "./pack-list.ts";
 import { bareKey, generationMax, generationRange, keyNumber, kindRange, metaKey, parseRowKey } from "./state-db.ts";
 import type { StateDb, StateOp } from "./state-db.ts";
-import { SumKeeper, decodeMeta, emptyDisk } from "./state-meta.ts";
+import { RunningSum, decodeMeta, emptyDisk } from "./state-meta.ts";
 import type { StateHead, StateMeta } from "./state-meta.ts";
 import { Damaged, sealOf, unseal } from "./value-codec.ts";
 
@@ -19,7 +19,7 @@ const stepRows = 256;
 
 /** Collects rows and answers in key order and makes a state of them. */
 export class StateLoader {
-  readonly disk = new SumKeeper(emptyDisk);
+  readonly disk = new RunningSum(emptyDisk);
   readonly packs: Packs = noPacks();
   private readonly registry: Registry;
   private readonly rows: Rows;

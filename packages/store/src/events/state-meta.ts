@@ -72,7 +72,7 @@ export function checkFormat(format: unknown, what: string): void {
 const modulus = 2 ** 48;
 
 /** The running {@link DiskSum} of a generation. */
-export class SumKeeper {
+export class RunningSum {
   private keys: number;
   private sum: number;
 

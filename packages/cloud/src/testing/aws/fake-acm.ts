@@ -27,7 +27,7 @@ const tokenMs = 3_600_000;
 
 export class FakeAcm {
   readonly certificates = new Map<string, FakeAcmCertificate>();
-  readonly #tokens = new Map<string, { readonly arn: string; readonly at: number; readonly wish: string }>();
+  readonly #tokens = new Map<string, { readonly arn: string; readonly at: number; readonly request: string }>();
   readonly #parts: FakeAcmParts;
   #made = 0;
 
@@ -79,15 +79,15 @@ export class FakeAcm {
 
   #request(body: Body): string {
     const { IdempotencyToken: token, ...rest } = body;
-    const wish = JSON.stringify(rest);
+    const request = JSON.stringify(rest);
     const earlier = this.#tokens.get(String(token));
-    if (earlier !== undefined && earlier.wish === wish && this.#parts.now() - earlier.at < tokenMs) return earlier.arn;
+    if (earlier !== undefined && earlier.request === request && this.#parts.now() - earlier.at < tokenMs) return earlier.arn;
     if (!/^\w{1,32}$/.test(String(token))) throw new Refused(400, "ValidationException", "the token does not fit \\w{1,32}");
     const others = (body["SubjectAlternativeNames"] ?? []) as readonly string[];
     const domains = [...new Set([String(body["DomainName"]), ...others])];
     const notAfter = this.#parts.now() + 395 * 86_400_000;
     const arn = this.#add({ domains, kind: "AMAZON_ISSUED", keyType: "RSA_2048", notAfter, status: "PENDING_VALIDATION" }, body);
-    this.#tokens.set(String(token), { arn, at: this.#parts.now(), wish });
+    this.#tokens.set(String(token), { arn, at: this.#parts.now(), request });
     return arn;
   }
 

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import type { Machines } from "../machines.ts";
 import { isSold } from "./catalog.ts";
-import { wishFault } from "./machine-wish.ts";
+import { requestFault } from "./machine-request.ts";
 import { byId, pageOf, Refused, type Call, type Reply } from "./answers.ts";
 
 export interface MachinesOptions {
@@ -32,7 +32,7 @@ export interface FakeMachine {
   readonly createdAt: number;
   readonly zone: string;
   readonly userData: string;
-  readonly wish: Record<string, unknown>;
+  readonly request: Record<string, unknown>;
   tags: Record<string, string>;
   provisioning: string;
   power: string | null;
@@ -174,7 +174,7 @@ export class FakeMachines {
       if (call.headers["if-none-match"] === "*") throw new Refused(412, "PreconditionFailed", `The resource ${name} exists.`);
       throw new Refused(409, "PropertyChangeNotAllowed", "this would change somebody's machine");
     }
-    const invalid = wishFault(name, properties);
+    const invalid = requestFault(name, properties);
     if (invalid !== null) throw new Refused(400, "InvalidParameter", `${invalid}: ${JSON.stringify(call.body)}`);
     const living = [...this.machines.values()].filter(({ provisioning }) => provisioning !== "Failed");
     if (living.length >= machinesMax) {
@@ -194,7 +194,7 @@ export class FakeMachines {
       createdAt: now(),
       zone,
       userData,
-      wish: call.body,
+      request: call.body,
       tags: { ...(call.body["tags"] as Record<string, string>) },
       provisioning: "Creating",
       power: null,
@@ -223,7 +223,7 @@ export class FakeMachines {
   #addParts(machine: FakeMachine, listensAt: string | null): void {
     const { group } = this.#options;
     const number = this.#count;
-    const network = (machine.wish["properties"] as Record<string, Record<string, readonly Configuration[]>>)["networkProfile"];
+    const network = (machine.request["properties"] as Record<string, Record<string, readonly Configuration[]>>)["networkProfile"];
     const [card] = network?.["networkInterfaceConfigurations"] ?? [];
     const [ip] = card?.properties.ipConfigurations ?? [];
     if (card === undefined || ip === undefined) throw new Refused(400, "InvalidParameter", "a machine needs a card");
@@ -333,8 +333,8 @@ export class FakeMachines {
   }
 
   #json(machine: FakeMachine, isExpanded: boolean) {
-    const { name, id, vmId, createdAt, zone, tags, provisioning, power, wish } = machine;
-    const properties = wish["properties"] as Record<string, object>;
+    const { name, id, vmId, createdAt, zone, tags, provisioning, power, request } = machine;
+    const properties = request["properties"] as Record<string, object>;
     const { networkInterfaceConfigurations: _, ...network } = properties["networkProfile"] as Record<string, unknown>;
     const { customData: _secret, ...osProfile } = properties["osProfile"] as Record<string, unknown>;
     const card = [...this.cards.values()].find((part) => part.machine === machine);

@@ -30,9 +30,9 @@ export const azureMachine = {
 
 const compute = `${group}/providers/Microsoft.Compute`;
 /**
- * Wishes whose preflights together ask everything that a preflight can ask: where something is wrong, it looks for what there is instead.
+ * Options whose preflights together ask everything that a preflight can ask: where something is wrong, it looks for what there is instead.
  */
-export const curiousWishes: readonly Partial<AzureOptions>[] = [
+export const preflightCases: readonly Partial<AzureOptions>[] = [
   { machine: { ...azureMachine, firewalls: ["nodes"], identity: "aether-node" } },
   { machine: { ...azureMachine, image: "Debian:debian-12:12-gen2:0.20260101.1" } },
   { machine: { ...azureMachine, image: `${compute}/images/golden` } },

@@ -47,9 +47,9 @@ export interface GcpClientOptions extends Partial<GcpOptions> {
 }
 
 /**
- * Wishes whose preflights together ask everything that a preflight can ask: where something is wrong, it looks for what there is instead.
+ * Options whose preflights together ask everything that a preflight can ask: where something is wrong, it looks for what there is instead.
  */
-export const curiousWishes: readonly GcpClientOptions[] = [
+export const preflightCases: readonly GcpClientOptions[] = [
   { machine: { ...machine, publicIp: false, diskType: "pd-ssd", identity: `nodes@${project}.iam.gserviceaccount.com` } },
   { machine: { ...machine, size: "cx31", image: "own-image", networks: ["none"] } },
   { region: "mars1" },

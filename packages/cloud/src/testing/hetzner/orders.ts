@@ -1,4 +1,4 @@
-/** What the fake Hetzner says to a wish for a server: the server as ordered, or the vendor's refusal. */
+/** What the fake Hetzner says to a request for a server: the server as ordered, or the vendor's refusal. */
 import type { FakeServerType } from "./catalogue.ts";
 import type { FakeProject } from "./project.ts";
 import type { FakeServer } from "./rows.ts";

@@ -38,7 +38,7 @@ export interface TinyApi {
   readonly machines: (selector: Labels, signal: AbortSignal) => Promise<readonly Machine[]>;
   readonly named: (name: string, signal: AbortSignal) => Promise<Machine | null>;
   readonly machine: (id: string, signal: AbortSignal) => Promise<Machine>;
-  readonly create: (wish: CreateMachine, userData: Redacted, signal: AbortSignal) => Promise<Machine>;
+  readonly create: (request: CreateMachine, userData: Redacted, signal: AbortSignal) => Promise<Machine>;
   readonly remove: (id: string, signal: AbortSignal) => Promise<void>;
   readonly power: (id: string, to: PowerWord, signal: AbortSignal) => Promise<void>;
   readonly label: (id: string, patch: LabelPatch, signal: AbortSignal) => Promise<Machine>;
@@ -77,13 +77,13 @@ export function makeTinyApi(client: ApiClient): TinyApi {
     named: async (name, signal) => (await list(`look for machine ${name}`, [["name", name]], signal))[0] ?? null,
     machine: (id, signal) =>
       client.call({ op: `read machine ${id}`, method: "GET", path: pathOf(id), idempotent: true, read: readMachine }, signal),
-    create: (wish, userData, signal) =>
+    create: (request, userData, signal) =>
       client.call(
         {
-          op: `create machine ${wish.name}`,
+          op: `create machine ${request.name}`,
           method: "POST",
           path: "/machines",
-          body: jsonBody({ ...wish, user_data: reveal(userData) }),
+          body: jsonBody({ ...request, user_data: reveal(userData) }),
           // Whether a lost answer was a yes is for `ensure` to look up.
           idempotent: false,
           confidential: [userData],

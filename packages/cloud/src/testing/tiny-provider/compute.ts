@@ -54,25 +54,25 @@ async function ensure({ cluster, region, api, clock }: ComputeParts, spec: Insta
   const wrong = cloudSpecFault(spec, userDataBytesMax);
   if (wrong !== null || spec.machine === undefined) throw invalid(wrong ?? "no machine");
   const { size, image, zone = region } = spec.machine;
-  const wish: CreateMachine = { name: instanceName(spec.key), size, image, place: zone, labels: bookedLabels(spec) };
+  const request: CreateMachine = { name: instanceName(spec.key), size, image, place: zone, labels: bookedLabels(spec) };
   const until = clock.now() + ensureMs;
   let unsure: CloudFailure | null = null;
   let isLost = false;
   for (let tried = 0; ;) {
-    const found = await api.named(wish.name, signal);
+    const found = await api.named(request.name, signal);
     if (found !== null && found.state !== "ending") {
       const conflict = adoptionFault(found.labels, spec, `machine ${found.id}`);
       if (conflict !== null) throw fault({ ...conflict, op });
       return { instance: describeMachine(found), created: isLost };
     }
     if (clock.now() >= until || tried >= createsMax) {
-      const message = `${wish.name} is still being deleted after ${ensureMs} ms`;
+      const message = `${request.name} is still being deleted after ${ensureMs} ms`;
       throw unsure ?? fault({ _tag: "Deadline", waitedFor: millis(ensureMs), op, message });
     }
     if (found === null) {
       tried += 1;
       try {
-        return { instance: describeMachine(await api.create(wish, spec.userData, signal)), created: true };
+        return { instance: describeMachine(await api.create(request, spec.userData, signal)), created: true };
       } catch (failure) {
         if (!isUnsure(failure)) throw failure;
         unsure = failure;

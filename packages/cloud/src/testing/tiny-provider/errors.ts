@@ -36,6 +36,6 @@ export function classifyTiny(response: HttpResponse, now: number): Without<"prov
   const message = typeof body?.message === "string" ? body.message : `HTTP ${status} without an explanation`;
   const context = { status, message, ...(code === null ? {} : { code }) };
   if (meaning._tag !== "Throttled") return { ...meaning, ...context };
-  const wished = retryAfterMs(response.headers["retry-after"], now);
-  return wished === null ? { ...meaning, ...context } : { ...meaning, ...context, retryAfter: millis(wished) };
+  const delayMs = retryAfterMs(response.headers["retry-after"], now);
+  return delayMs === null ? { ...meaning, ...context } : { ...meaning, ...context, retryAfter: millis(delayMs) };
 }

@@ -59,23 +59,23 @@ export class FakeTiny implements VendorFake {
 
   #answer({ method, url, body }: HttpRequest): readonly [number, unknown] {
     const [, things, id, verb] = url.pathname.split("/");
-    const wish = body === null ? {} : (JSON.parse(Buffer.from(body).toString()) as Record<string, unknown>);
+    const fields = body === null ? {} : (JSON.parse(Buffer.from(body).toString()) as Record<string, unknown>);
     switch (`${method} ${things}${id === undefined ? "" : "/{id}"}${verb === undefined ? "" : `/${verb}`}`) {
       case "GET places":
         return [200, { places: tinyPlaces }];
       case "GET machines":
         return [200, this.#page(url.searchParams)];
       case "POST machines":
-        return [201, this.#create(wish)];
+        return [201, this.#create(fields)];
       case "GET machines/{id}":
         return [200, this.#machine(id).row];
       case "DELETE machines/{id}":
         this.#end(this.#machine(id));
         return [202, {}];
       case "POST machines/{id}/power":
-        return [202, this.#power(this.#machine(id), String(wish["to"]))];
+        return [202, this.#power(this.#machine(id), String(fields["to"]))];
       case "PATCH machines/{id}/labels":
-        return [200, this.#label(this.#machine(id), wish)];
+        return [200, this.#label(this.#machine(id), fields)];
       default:
         throw new Refused(404, "wrong", `there is no ${method} ${url.pathname}`);
     }
@@ -94,11 +94,11 @@ export class FakeTiny implements VendorFake {
     return { machines, after: from + pageMax < rows.length ? (machines.at(-1)?.id ?? null) : null };
   }
 
-  #create(wish: Record<string, unknown>): Machine {
+  #create(fields: Record<string, unknown>): Machine {
     const text = (field: string): string => {
-      const value = wish[field];
+      const value = fields[field];
       if (typeof value !== "string" || value === "")
-        throw new Refused(400, "wrong", `${field} is no text: ${JSON.stringify(wish)}`);
+        throw new Refused(400, "wrong", `${field} is no text: ${JSON.stringify(fields)}`);
       return value;
     };
     const [name, place] = [text("name"), text("place")];
@@ -109,7 +109,7 @@ export class FakeTiny implements VendorFake {
     if (this.machines.size >= machinesMax) throw new Refused(403, "too_many", `${machinesMax} machines are the most`);
     this.made += 1;
     const id = `m${this.made}`;
-    const labels = wish["labels"] as Machine["labels"];
+    const labels = fields["labels"] as Machine["labels"];
     const made = Math.floor(this.#now() / 1000);
     const row: Machine = { id, name, state: "booting", off_by: null, address: `192.0.2.${this.made}`, place, labels, made };
     this.machines.set(id, { row, next: { at: this.#now() + bootMs, state: "on" } });
@@ -129,10 +129,10 @@ export class FakeTiny implements VendorFake {
     return {};
   }
 
-  #label(machine: FakeMachine, wish: Record<string, unknown>): Machine {
-    const gone = new Set(wish["unset"] as readonly string[]);
+  #label(machine: FakeMachine, fields: Record<string, unknown>): Machine {
+    const gone = new Set(fields["unset"] as readonly string[]);
     const kept = Object.entries(machine.row.labels).filter(([key]) => !gone.has(key));
-    this.#set(machine.row.id, { labels: { ...Object.fromEntries(kept), ...(wish["set"] as Machine["labels"]) } });
+    this.#set(machine.row.id, { labels: { ...Object.fromEntries(kept), ...(fields["set"] as Machine["labels"]) } });
     return machine.row;
   }
 

@@ -20,7 +20,7 @@ faultMatrix("tiny", {
   },
   spec: tinySpec,
   callOf: ({ method, url }) => `${method} ${url.pathname.replace(/\/m\d+/, "/{id}")}`,
-  lifeCalls: [
+  lifecycleCalls: [
     "POST /machines",
     "GET /machines",
     "GET /machines/{id}",

@@ -9,7 +9,7 @@ import { openSnapshots } from "@aether/store/snapshots";
 import { openFolder } from "../../daemon/folder.ts";
 import { openWatermarks } from "../../member/watermarks.ts";
 import { startMember } from "../../member/member.ts";
-import { type FolderReport, type PreparedRecovery, prepareRecovery, type RecoverFolderWish } from "../recover-folder.ts";
+import { type FolderReport, type PreparedRecovery, prepareRecovery, type RecoverFolderRequest } from "../recover-folder.ts";
 import { OldFolder } from "./old-folder.ts";
 
 export const newId = "cd".repeat(16);
@@ -25,7 +25,7 @@ export const makeFolder = (): string => {
 };
 export const oldData = (): Promise<OldFolder> => OldFolder.make(join(makeFolder(), "data"));
 
-export const wishOf = (dir: string, more: Partial<RecoverFolderWish> = {}): RecoverFolderWish => ({
+export const requestOf = (dir: string, more: Partial<RecoverFolderRequest> = {}): RecoverFolderRequest => ({
   source: dir,
   target: dir,
   clusterId: newId,
@@ -35,13 +35,13 @@ export const wishOf = (dir: string, more: Partial<RecoverFolderWish> = {}): Reco
   ...more,
 });
 
-export async function prepared(dir: string, more: Partial<RecoverFolderWish> = {}): Promise<PreparedRecovery> {
-  const made = await prepareRecovery(wishOf(dir, more));
+export async function prepared(dir: string, more: Partial<RecoverFolderRequest> = {}): Promise<PreparedRecovery> {
+  const made = await prepareRecovery(requestOf(dir, more));
   if ("unusable" in made) throw new Error(`${made.unusable}: ${made.why}`);
   return made;
 }
 
-export async function recovered(dir: string, more: Partial<RecoverFolderWish> = {}): Promise<FolderReport> {
+export async function recovered(dir: string, more: Partial<RecoverFolderRequest> = {}): Promise<FolderReport> {
   const made = await prepared(dir, more);
   await made.commit();
   return made.report;

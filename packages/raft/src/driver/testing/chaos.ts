@@ -16,18 +16,18 @@ export interface ChaosReport {
   readonly faults: readonly string[];
 }
 
-/** One life of a cluster, drawn from `seed`: it is written to, read and maltreated for `steps` of 10 ms, then left in peace. */
+/** One run of a cluster, drawn from `seed`: it is written to, read and maltreated for `steps` of 10 ms, then left in peace. */
 export async function liveThrough(seed: number, steps: number): Promise<ChaosReport> {
-  const life = new Life(seed);
+  const run = new Run(seed);
   try {
-    for (let step = 0; step < steps; step += 1) await life.step();
-    return await life.settle();
+    for (let step = 0; step < steps; step += 1) await run.step();
+    return await run.settle();
   } finally {
-    await life.cluster.stop();
+    await run.cluster.stop();
   }
 }
 
-class Life {
+class Run {
   readonly cluster: Cluster;
   readonly #clock: ManualClock = makeManualClock();
   readonly #chance: () => number;

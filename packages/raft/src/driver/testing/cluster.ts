@@ -109,11 +109,11 @@ export class Cluster {
     const disk = this.#disks.get(id);
     if (disk !== undefined) disk.state = member.machine.flushed;
     member.log.failure ??= new Error("the process is gone");
-    const life = { over: false };
-    const stopping = member.node.stop().then(() => (life.over = true));
+    const stop = { over: false };
+    const stopping = member.node.stop().then(() => (stop.over = true));
     member.log.release();
     // A write or a snapshot's piece under way may need a moment of the clock to end.
-    await this.until(`member ${id} stops`, () => life.over, 1000);
+    await this.until(`member ${id} stops`, () => stop.over, 1000);
     await stopping;
   }
 

@@ -10,7 +10,7 @@ const seedBelow = 1_000_000_000;
 export class ArmedRestarts {
   readonly #cluster: ChaosCluster;
   readonly #node: TestNode;
-  readonly #life: Promise<void>;
+  readonly #running: Promise<void>;
   /** Times that it has ended by itself. */
   deaths = 0;
   #over = false;
@@ -20,13 +20,13 @@ export class ArmedRestarts {
   constructor(cluster: ChaosCluster, node: TestNode, stream: Stream, rules: () => readonly string[], longestDownMs: number) {
     this.#cluster = cluster;
     this.#node = node;
-    this.#life = this.#live(stream, rules, longestDownMs).catch((error: Error) => void (this.#wrong = error));
+    this.#running = this.#live(stream, rules, longestDownMs).catch((error: Error) => void (this.#wrong = error));
   }
 
   /** Ends the armed process. Rejects when the node ever ended for another reason than what was armed. */
   async end(): Promise<void> {
     this.#over = true;
-    await this.#life;
+    await this.#running;
     await this.#cluster.kill(this.#node);
     if (this.#wrong !== null) throw this.#wrong;
   }
@@ -38,7 +38,7 @@ export class ArmedRestarts {
       // A run that is being given up starts nothing more.
       if (this.#node.process === null) return;
       while (!this.#over && this.#node.process !== null) await this.#cluster.ended(this.#node, lookMs).catch(() => null);
-      // Nobody else ends it before #life has settled: if it runs no more, it ended by itself.
+      // Nobody else ends it before #running has settled: if it runs no more, it ended by itself.
       if (this.#node.process !== null || this.#node.exit === null) return;
       await this.#checkEnd(this.#node.exit);
       this.deaths += 1;

@@ -277,7 +277,7 @@ export const picture = (m: OneMember): unknown => ({
 });
 
 /** 152 entries after the no-op: boxes filled, one removed, two requests to remember. */
-export async function someLife(m: OneMember): Promise<void> {
+export async function someHistory(m: OneMember): Promise<void> {
   m.fill(150);
   m.commit();
   await m.ask({ type: "MoveAll", id: "b1", to: "b2" }, "r1");

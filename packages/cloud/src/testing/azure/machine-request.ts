@@ -1,5 +1,5 @@
 /** What the vendor says no to before it begins. */
-export function wishFault(name: string, properties: Record<string, Record<string, unknown>>): string | null {
+export function requestFault(name: string, properties: Record<string, Record<string, unknown>>): string | null {
   if (!/^[a-z0-9]([a-z0-9-]{0,62}[a-z0-9])?$/i.test(name)) return "vmName";
   if (!/^Standard_[A-Z]\w*$/.test(String(properties["hardwareProfile"]?.["vmSize"]))) return "vmSize";
   const linux = properties["osProfile"]?.["linuxConfiguration"] as

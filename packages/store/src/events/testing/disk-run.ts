@@ -70,7 +70,7 @@ export interface Sent {
   readonly records: readonly Uint8Array[];
 }
 
-export class DiskLife {
+export class DiskRun {
   readonly folder: CrashFolder;
   state: AppliedState;
   readonly disk: StateDisk;
@@ -90,12 +90,12 @@ export class DiskLife {
   }
 
   /** Throws what opening the folder throws. */
-  static async open(folder: CrashFolder): Promise<DiskLife> {
+  static async open(folder: CrashFolder): Promise<DiskRun> {
     const db = folder.open();
     const loaded = await loadState(db, boxRegistry, never);
     const state = loaded?.state ?? emptyState(boxRegistry, never);
     const meta = loaded?.meta ?? { ...headOf(state), generation: 1, disk: emptyDisk };
-    return new DiskLife(folder, state, (immediate) => {
+    return new DiskRun(folder, state, (immediate) => {
       const timing = { now: () => 0, after: () => () => undefined, immediate };
       return new StateDisk(db, meta, loaded?.packs ?? noPacks(), timing);
     });
@@ -130,12 +130,12 @@ export class DiskLife {
 
 /** The snapshot at `index` of a member that flushed after every `every` entries: its packs are cut where it flushed. */
 export async function sentBy(every: number, index: number): Promise<Sent> {
-  const life = await DiskLife.open(new CrashFolder());
-  while (life.index < index) {
-    life.apply(Math.min(every, index - life.index));
-    await life.flush();
+  const run = await DiskRun.open(new CrashFolder());
+  while (run.index < index) {
+    run.apply(Math.min(every, index - run.index));
+    await run.flush();
   }
-  const { meta, answerPacks, view } = await life.disk.freeze(life.state);
+  const { meta, answerPacks, view } = await run.disk.freeze(run.state);
   const records: Uint8Array[] = [];
   for await (const record of snapshotRecords(meta, answerPacks, view)) records.push(record);
   return { meta: { id: meta.applied, membership: alone, digest: meta.digest, bytes: 0 }, records };

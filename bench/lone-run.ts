@@ -2,7 +2,7 @@
  * A process that is nothing but a store: applies so many entries over so many rows, then says in one line of JSON what became of it.
  * bench/apply.ts starts it; a second one with --again opens what the first left.
  *
- *   node bench/lone-life.ts --dir FOLDER --events 1000000 --rows 100000 [--again]
+ *   node bench/lone-run.ts --dir FOLDER --events 1000000 --rows 100000 [--again]
  */
 import { parseArgs } from "node:util";
 import { alone, entriesAfter, openLoneStore } from "./lone-store.ts";

@@ -10,7 +10,7 @@ const checkMs = 10 * 1000;
 /** After a snapshot was installed its log is kept this long, so that the follower can go on from it (etcd's figure). */
 const pinAfterMs = 30 * 1000;
 
-export interface KeeperPorts {
+export interface SnapshotPorts {
   readonly stateMachine: StateMachine;
   readonly snapshots: SnapshotStore;
   readonly transport: Transport;
@@ -34,8 +34,8 @@ interface Pin {
  * Makes snapshots (one at a time), streams them to followers that need one, and keeps the log from being cut under a
  * follower that is being served.
  */
-export class SnapshotKeeper {
-  readonly #ports: KeeperPorts;
+export class SnapshotController {
+  readonly #ports: SnapshotPorts;
   readonly #streams = new Map<NodeId, Promise<void>>();
   /** Peers that wait for a free stream: their core-given least index and the leader's term. */
   readonly #waiting = new Map<NodeId, { atLeast: Index; term: Term }>();
@@ -45,7 +45,7 @@ export class SnapshotKeeper {
   #stopped = false;
   #checkedAt = Number.NEGATIVE_INFINITY;
 
-  constructor(ports: KeeperPorts) {
+  constructor(ports: SnapshotPorts) {
     this.#ports = ports;
   }
 

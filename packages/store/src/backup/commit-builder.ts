@@ -55,7 +55,7 @@ export interface CommitMade {
 export const codecVersionAt = ({ events, backup }: Noun, level: number): number | undefined =>
   events.some((event) => event.level <= level) ? backup?.v : undefined;
 
-export class CommitMaker {
+export class CommitBuilder {
   readonly changes: Changes;
   /** Things of which only what was seen has changed; null when they are too many to be named. */
   seenOnly: Thing[] | null = [];

@@ -1,4 +1,4 @@
-/** A wish for an instance, as the vendor wants to have it said. */
+/** A desired instance, in the form of the vendor's API. */
 import { value as reveal } from "effect/Redacted";
 import { bookedLabels, cloudSpecFault, instanceName } from "../derivation.ts";
 import type { CloudFailure } from "../failure.ts";
@@ -11,12 +11,12 @@ import { regionOf } from "./zones.ts";
 /** The vendor's limit of one value in an instance's metadata. */
 const userDataBytesMax = 256 * 1024;
 
-export interface Wish {
+export interface DesiredInstance {
   readonly zone: string;
   readonly body: InsertInstance;
 }
 
-export interface WishPlace {
+export interface InstancePlace {
   readonly cluster: string;
   readonly region: string;
   /** In order; the first where the spec names none. */
@@ -24,7 +24,7 @@ export interface WishPlace {
 }
 
 /** Throws Invalid, before anything is asked of the vendor. */
-export function wishOf(place: WishPlace, project: string, spec: InstanceSpec, op: string): Wish {
+export function desiredInstanceOf(place: InstancePlace, project: string, spec: InstanceSpec, op: string): DesiredInstance {
   const invalid = (message: string): CloudFailure => fault({ _tag: "Invalid", op, message });
   if (spec.key.cluster !== place.cluster) throw invalid(`this provider serves ${place.cluster}, not ${spec.key.cluster}`);
   const wrong = cloudSpecFault(spec, userDataBytesMax);

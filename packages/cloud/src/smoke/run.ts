@@ -1,4 +1,4 @@
-/** One instance's whole life on a real cloud: what the fakes promise, asked of the vendor itself. It always ends in a sweep by label. */
+/** One instance's whole lifecycle on a real cloud: what the fakes promise, asked of the vendor itself. It always ends in a sweep by label. */
 import { minutes } from "effect/Duration";
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
@@ -74,7 +74,7 @@ const words = (failure: unknown): string =>
 
 type Step = readonly [name: string, run: () => Promise<string>];
 
-interface Life extends SmokeParts {
+interface SmokeRun extends SmokeParts {
   readonly run: <A>(effect: Effect<A, CloudError>) => Promise<A>;
   readonly shows: (what: string, look: () => Promise<boolean>) => Promise<void>;
   readonly becomes: (state: "running" | "stopped") => Promise<string>;
@@ -85,25 +85,25 @@ interface Life extends SmokeParts {
 function steps(parts: SmokeParts): readonly Step[] {
   const { provider, clock, signal } = parts;
   const run = <A>(effect: Effect<A, CloudError>): Promise<A> => runPromise(effect, { signal });
-  const life: Life = {
+  const smokeRun: SmokeRun = {
     ...parts,
     run,
     shows: async (what, look) => {
       const timing = { everyMs: 1_000, withinMs: 60_000 };
       claim((await pollUntil(clock, timing, signal, async () => (await look()) || null)) !== null, what);
     },
-    becomes: async (state) => (await run(provider.compute.awaitState(life.id, [state], minutes(5)))).rawState,
+    becomes: async (state) => (await run(provider.compute.awaitState(smokeRun.id, [state], minutes(5)))).rawState,
     id: "" as InstanceId,
   };
-  return [...making(life), ...looking(life), ...ending(life)];
+  return [...making(smokeRun), ...looking(smokeRun), ...ending(smokeRun)];
 }
 
 function claim(isSo: boolean, what: string): void {
   if (!isSo) throw new Error(what);
 }
 
-function making(life: Life): readonly Step[] {
-  const { provider, settings, run } = life;
+function making(smokeRun: SmokeRun): readonly Step[] {
+  const { provider, settings, run } = smokeRun;
   const spec = smokeSpec(settings);
   const preflight = async (): Promise<string> => {
     const checks = await run(provider.preflight);
@@ -114,39 +114,39 @@ function making(life: Life): readonly Step[] {
   const ensure = async (): Promise<string> => {
     const { instance, created } = await run(provider.compute.ensure(spec));
     claim(created, `${instance.id} was there before`);
-    return (life.id = instance.id);
+    return (smokeRun.id = instance.id);
   };
   const again = async (): Promise<string> => {
     // Some vendors answer a repeated create as they answered the first, so `created` says nothing here.
     const { instance } = await run(provider.compute.ensure(spec));
-    claim(instance.id === life.id, `a second instance ${instance.id} beside ${life.id}`);
+    claim(instance.id === smokeRun.id, `a second instance ${instance.id} beside ${smokeRun.id}`);
     return "the same";
   };
   return [
     ["preflight", preflight],
     ["ensure", ensure],
     ["ensure again", again],
-    ["running", () => life.becomes("running")],
+    ["running", () => smokeRun.becomes("running")],
   ];
 }
 
-function looking(life: Life): readonly Step[] {
-  const { run, shows } = life;
-  const { compute, discovery } = life.provider;
+function looking(smokeRun: SmokeRun): readonly Step[] {
+  const { run, shows } = smokeRun;
+  const { compute, discovery } = smokeRun.provider;
   const get = async (): Promise<string> => {
     // Some vendors give it only after the machine runs.
-    await shows("it has no address", async () => (await run(compute.get(life.id))).address !== "");
-    const { address, name } = await run(compute.get(life.id));
+    await shows("it has no address", async () => (await run(compute.get(smokeRun.id))).address !== "");
+    const { address, name } = await run(compute.get(smokeRun.id));
     claim(name === node && address.endsWith(":7400"), `${name} at ${address}`);
     return address;
   };
   const list = async (): Promise<string> => {
-    await shows("no list shows it", async () => (await run(compute.list(mine))).some(({ id }) => id === life.id));
+    await shows("no list shows it", async () => (await run(compute.list(mine))).some(({ id }) => id === smokeRun.id));
     await shows("discovery does not show it", async () => (await run(discovery.peers(smokeCluster.name))).length === 1);
     return "shown";
   };
   const label = async (): Promise<string> => {
-    const { labels } = await run(compute.label(life.id, { set: { "aether-ring": "blue" } }));
+    const { labels } = await run(compute.label(smokeRun.id, { set: { "aether-ring": "blue" } }));
     claim(labels["aether-ring"] === "blue" && labels["aether-node"] === node, JSON.stringify(labels));
     return "merged";
   };
@@ -157,17 +157,17 @@ function looking(life: Life): readonly Step[] {
   ];
 }
 
-function ending(life: Life): readonly Step[] {
-  const { run, shows, becomes, signal } = life;
-  const { compute } = life.provider;
+function ending(smokeRun: SmokeRun): readonly Step[] {
+  const { run, shows, becomes, signal } = smokeRun;
+  const { compute } = smokeRun.provider;
   const powered = async (action: PowerAction, state: "running" | "stopped"): Promise<string> => {
-    if ((await run(compute.get(life.id))).canStop === false) return "not for a machine that can only be deleted";
-    await run(compute.power(life.id, action));
+    if ((await run(compute.get(smokeRun.id))).canStop === false) return "not for a machine that can only be deleted";
+    await run(compute.power(smokeRun.id, action));
     return becomes(state);
   };
   const remove = async (): Promise<string> => {
-    const how = await run(compute.delete(life.id));
-    const { _tag: tag } = await runPromise(flip(compute.get(life.id)), { signal });
+    const how = await run(compute.delete(smokeRun.id));
+    const { _tag: tag } = await runPromise(flip(compute.get(smokeRun.id)), { signal });
     claim(how === "deleted" && tag === "NotFound", `${how}, then ${tag}`);
     return how;
   };

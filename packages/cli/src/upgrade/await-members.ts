@@ -8,7 +8,7 @@ import { exit, Failure } from "../shell/failure.ts";
 const patienceMs = 10_000;
 
 /** Fails without a quorum. Members may still be missing. */
-export async function survey(
+export async function awaitMembers(
   connection: Connection,
   home: string,
   say: (text: string) => void,

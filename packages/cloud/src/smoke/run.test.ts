@@ -9,7 +9,7 @@ import { makeGcpWorld } from "../testing/gcp/world.ts";
 import type { VirtualClock } from "../testing/virtual-clock.ts";
 import { makeHetznerWorld } from "../testing/hetzner/world.ts";
 import type { FaultPlan } from "../testing/http-fake.ts";
-import { smoke, smokeCluster } from "./life.ts";
+import { smoke, smokeCluster } from "./run.ts";
 import { smokeSettings } from "./settings.ts";
 
 const { subscription } = azurePlace;
@@ -42,7 +42,7 @@ const places: readonly (readonly [CloudName, string, Place, more: string])[] = [
 ];
 
 describe("a smoke", () => {
-  it.each(places)("lives a whole life on %s too", async (name, region, makePlace, more) => {
+  it.each(places)("runs a whole lifecycle on %s too", async (name, region, makePlace, more) => {
     const place = makePlace();
     const size = { aws: "t4g.small", gcp: "e2-medium", azure: "Standard_B2s_v2", hetzner: "cx23" }[name];
     const text = [

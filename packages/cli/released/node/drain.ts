@@ -1,0 +1,2 @@
+export * from "../../src/node/drain.ts";
+export type { DrainOptions as DrainWish } from "../../src/node/drain.ts";

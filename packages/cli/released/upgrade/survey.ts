@@ -1,0 +1,1 @@
+export { awayIn, awaitMembers as survey } from "../../src/upgrade/await-members.ts";

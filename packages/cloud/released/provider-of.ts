@@ -1,0 +1,2 @@
+export * from "../src/provider-of.ts";
+export type { ProviderOptions as ProviderWish } from "../src/provider-of.ts";

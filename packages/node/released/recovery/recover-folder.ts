@@ -1,0 +1,2 @@
+export * from "../../src/recovery/recover-folder.ts";
+export type { RecoverFolderRequest as RecoverFolderWish } from "../../src/recovery/recover-folder.ts";

@@ -1,0 +1,1 @@
+export { type SnapshotPorts as KeeperPorts, SnapshotController as SnapshotKeeper } from "../../src/driver/snapshot-controller.ts";
