@@ -5,6 +5,7 @@ import { basename, dirname, extname, join, resolve } from "node:path";
 import { errnoOf } from "@aether/cloud/local/durable-file";
 import { secretPathOf, clusterFileTemplate } from "@aether/core/config/template";
 import { clusterName, type Provider } from "@aether/core/kernel/grammar";
+import { quoted } from "@aether/core/text/shell-quote";
 import { fileDefault, secretsFolder } from "../home/home.ts";
 import { entryOf } from "../hosts/placement.ts";
 import type { Run } from "../shell/command.ts";
@@ -105,4 +106,4 @@ function nextCommands(file: string, provider: Provider, name: string, home: stri
 }
 
 /** As it has to be typed. */
-const shellWord = (text: string): string => (/^[\w./~+:@%=-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`);
+const shellWord = (text: string): string => (/^[\w./~+:@%=-]+$/.test(text) ? text : quoted(text));

@@ -1,9 +1,10 @@
 /** Real agents on machines that are made of nothing but their user data. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { cpSync, globSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { CloudStage } from "../testing/cloud-stage.ts";
 import { hetzner } from "../testing/cloud-vendors.ts";
+import { Operator } from "../testing/operator.ts";
 
 it("a cluster in a cloud gets agents, gives one back, and leaves no machine behind", { timeout: 240_000 }, async () => {
   const there = await CloudStage.open("prod", 1, hetzner);
@@ -31,6 +32,27 @@ it("a cluster in a cloud gets agents, gives one back, and leaves no machine behi
 
   // With no member to ask, three machines more than members are over the ceiling unless the journal counts them.
   expect(await there.run("cluster", "stop")).toMatchObject({ code: 0 });
+  await recoverElsewhere([...room.machines.values()].find(({ name }) => name.endsWith("n1"))?.root ?? "", there.env);
   expect(await there.run("cluster", "destroy", "--yes")).toMatchObject({ code: 0 });
   expect([vendor.living(), vendor.violations()]).toEqual([[], []]);
 });
+
+/** A successor, from a copy of the disk of the machine at `root`, names the agents' machines that it leaves behind. */
+async function recoverElsewhere(root: string, env: Readonly<Record<string, string>>): Promise<void> {
+  const rescuer = new Operator("prod", "");
+  onTestFinished(() => rescuer.dispose());
+  const notes = async (line: string, ...more: string[]) => {
+    const { code, stderr } = await rescuer.begin([...line.split(" "), ...more], env).ended;
+    expect(code, stderr).toBe(0);
+    return stderr;
+  };
+  const [identity = expect.unreachable()] = globSync("var/**/identity.json", { cwd: root });
+  const disk = join(dirname(rescuer.file), "disk");
+  cpSync(join(root, dirname(identity)), disk, { recursive: true });
+  await notes("cluster recover --from-member n1 --yes --data-dir", disk);
+  await notes("node revoke a3");
+  expect(await notes("cluster scale --agents 2")).toContain("are not deleted: a3\n");
+  expect(await notes("cluster destroy --dry-run")).toContain("are not deleted: a1, a2, a3\n");
+  await notes("cluster stop");
+  expect(await notes("cluster destroy --yes")).toContain("are not deleted; see: aether cloud orphans");
+}

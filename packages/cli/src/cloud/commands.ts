@@ -25,7 +25,7 @@ export const cloudCommands: readonly CommandSpec[] = [
     about:
       "A cluster is known if this computer has its journal or context. Other clusters\n" +
       "in the account may belong to other people: check before you delete. --delete\n" +
-      "asks for each cluster's name.",
+      "asks for each cluster's name: even with --yes if its members answer, or if\nmachines of its agents run.",
     examples: [
       { line: "aether cloud orphans --config cluster.toml", about: "in the account and region of that file" },
       { line: "aether cloud orphans --config cluster.toml --delete", about: "… and delete them, cluster by cluster" },

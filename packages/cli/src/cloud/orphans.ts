@@ -1,10 +1,11 @@
 /** `aether cloud orphans`: instances with Aether's labels that no cluster known here claims. They cost money, and nobody looks after them. */
-import { labelKeys } from "@aether/cloud/labels";
+import { agentRole, carries, labelKeys } from "@aether/cloud/labels";
 import { reachableAt } from "@aether/cloud/machine";
 import type { Instance } from "@aether/cloud/provider";
 import type { CloudSettings } from "@aether/core/config/cloud-settings";
 import { parseAddress } from "@aether/core/kernel/address";
 import { lookAtAddress } from "@aether/node/client/look-at-address";
+import { someNames } from "../provision/agents.ts";
 import { readClusterFile } from "../provision/cluster-plan.ts";
 import { provider } from "../provider/provider-call.ts";
 import { counted } from "../shell/counted.ts";
@@ -127,7 +128,7 @@ async function whoAnswers(group: readonly Found[]): Promise<readonly string[]> {
   const looks = group.map(async ({ node, clusterId, why, instance }) => {
     const place = parseAddress(instance.address);
     const address = place === null ? null : reachableAt(instance, place.port);
-    if (why !== unknownHere || address === null) return null;
+    if (why !== unknownHere || address === null || carries(instance.labels, agentRole)) return null;
     return (await lookAtAddress(address, clusterId)).is === "member" ? `${node} (${address})` : null;
   });
   return (await Promise.all(looks)).filter((one) => one !== null);
@@ -138,6 +139,17 @@ const livingCluster = (whose: string, alive: readonly string[]): Failure =>
     exit.rejected,
     `${whose} runs: ${alive.join(", ")} answer. It is not deleted as an orphan, and --yes does not change that`,
     "end it where its journal is, or with its file: aether cluster destroy --config FILE",
+  );
+
+/** Agents listen on no port, and follow a recovered cluster under their old labels. Only a stopped machine proves that its agent has ended. */
+const mayBeOnDuty = ({ why, instance: { labels, state } }: Found): boolean =>
+  why === unknownHere && carries(labels, agentRole) && state !== "stopped" && state !== "deleting";
+
+const livingAgents = (whose: string, agents: readonly string[]): Failure =>
+  new Failure(
+    exit.rejected,
+    `${whose}: agents may be on duty on ${someNames(agents)}. It is not deleted as an orphan, and --yes does not change that`,
+    "if no cluster needs them, not even a recovered one, run this on a terminal and type the cluster's name",
   );
 
 /** Asks for each cluster by its name. */
@@ -151,9 +163,13 @@ async function deleteOrphans(found: readonly Found[], shell: Shell, yes: boolean
     const whose = `cluster ${first.cluster}, id ${first.clusterId || "none"}, at ${first.provider}`;
     const alive = await whoAnswers(group);
     if (alive.length > 0 && !shell.inIsTerminal) throw livingCluster(whose, alive);
-    const warning = alive.length === 0 ? "" : `, WHICH RUNS: ${alive.join(", ")} answer`;
+    const agents = group.filter(mayBeOnDuty).map(({ node }) => node);
+    if (agents.length > 0 && !shell.inIsTerminal) throw livingAgents(whose, agents);
+    const warning =
+      (alive.length === 0 ? "" : `, WHICH RUNS: ${alive.join(", ")} answer`) +
+      (agents.length === 0 ? "" : `; AGENTS MAY BE ON DUTY on ${someNames(agents)}`);
     const what = `this deletes ${counted(group.length, "instance")} (${names}) of ${whose}${warning}`;
-    await confirmByName(shell, what, first.cluster, yes && alive.length === 0);
+    await confirmByName(shell, what, first.cluster, yes && alive.length + agents.length === 0);
     const { compute } = cloudProvider(first.cluster, first.settings, shell);
     await sideBySide(group, ({ instance }) => provider(compute.delete(instance.id)));
     deleted.push(...group.map(({ id: instance }) => instance));

@@ -32,7 +32,7 @@ export const run: Run = async (call, shell) => {
   const text = await readIfThere(bare.journal);
   const journal = await readable(bare.journal);
   const folder = clusterFolder(shell.home, name, journal?.settings.dataDir ?? null);
-  const agents = Math.max(journal?.agents ?? 0, await countDoomedAgents(shell, name));
+  const agents = Math.max(journal?.agents ?? 0, await countDoomedAgents(shell, name, journal));
   const hosts = (journal?.identity == null ? (plan ?? journal) : journal)?.hosts;
   if (hosts !== undefined) {
     const { path = null, remote = null } = (journal ?? plan)?.settings.backup ?? {};

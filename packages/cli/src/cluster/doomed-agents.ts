@@ -1,30 +1,36 @@
 /** What `aether cluster destroy` learns of the agents, if a member still answers. */
-import type { ManagedAgentsAnswer } from "@aether/core/agent/managed-routes";
+import type { ManagedAgentsAnswer } from "@aether/core/instance/managed-agent-routes";
 import { isMemberName } from "@aether/core/agent/state";
 import { apiPaths } from "@aether/core/api/client-paths";
+import { cloudSettingsOf } from "@aether/core/config/cloud-settings";
 import { connectContext } from "../context/connection.ts";
 import { contextOfCluster, readContexts } from "../context/contexts.ts";
+import type { Journal } from "../home/journal.ts";
 import { counted } from "../shell/counted.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
+import { findMachines, noteReleasedMachines } from "./released-machines.ts";
 
 const askMs = 1_500;
 const advice = "on each box run: aether agent leave --force";
 
-/** Tells of boxes that joined by hand, which nothing here can end. Resolves with the number of the provider's agents; 0 if it is not known. */
-export async function countDoomedAgents(shell: Shell, name: string): Promise<number> {
+/** Tells of boxes and machines that nothing here can end. Resolves with the number of the provider's agents; 0 if it is not known. */
+export async function countDoomedAgents(shell: Shell, name: string, journal: Journal | null): Promise<number> {
   try {
     const context = contextOfCluster(await readContexts(shell.home), (cluster) => cluster.name === name);
     if (context === undefined || context.endpoints.length === 0) return 0;
     const connection = await connectContext(context);
-    const { agents, joinedByHand } = await connection.api
+    const { agents, joinedByHand, releasedMachines } = await connection.api
       .call<typeof ManagedAgentsAnswer.Type>("GET", `${apiPaths.managedAgents.list}?consistency=stale`, { timeoutMs: askMs })
       .finally(() => connection.close());
     if (joinedByHand > 0) shell.err(`note: ${counted(joinedByHand, "agent")} that joined by hand will keep running; ${advice}\n`);
+    noteReleasedMachines(shell, releasedMachines);
     return agents.filter((agent) => !isMemberName(agent.name)).length;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     if (error.code === exit.notReady) shell.err(`note: if agents joined by hand, they will keep running; ${advice}\n`);
+    if (journal?.provider === "local" && cloudSettingsOf(journal.configuration) !== null)
+      shell.err(`note: cloud machines from before the recovery are not deleted; see: ${findMachines}\n`);
     return 0;
   }
 }

@@ -1,7 +1,7 @@
 /** `aether cluster scale --agents`. It works from the rows that it finds, so the next run finishes one that was interrupted. */
 import { managedAgentsMax, ScaleAgents, UndrainAgent } from "@aether/core/agent/commands";
 import type { ScaleAgentsAnswer } from "@aether/core/agent/join";
-import type { ManagedAgent } from "@aether/core/agent/managed-routes";
+import type { ManagedAgent, ManagedAgentsAnswer } from "@aether/core/instance/managed-agent-routes";
 import { isMemberName } from "@aether/core/agent/state";
 import { isDrained } from "@aether/core/agent/transitions";
 import { apiPaths } from "@aether/core/api/client-paths";
@@ -19,6 +19,7 @@ import { LocalAgents } from "../provision/local-agents.ts";
 import type { Scaling } from "../provision/scaling.ts";
 import type { Invocation } from "../shell/command.ts";
 import { usage } from "../shell/failure.ts";
+import { noteReleasedMachines } from "./released-machines.ts";
 
 export interface AgentChanges {
   readonly count: number;
@@ -48,6 +49,11 @@ export async function scaleAgents(s: Scaling, call: Invocation, count: number): 
   const provisioner = await prepare(s, call, count);
   const { answer } = await submitCommand(s, ScaleAgents.of(s.connection.context.cluster.name, { count }));
   const { expected, surplus } = answer as ScaleAgentsAnswer;
+  const { releasedMachines } = await s.connection.api.call<typeof ManagedAgentsAnswer.Type>("GET", apiPaths.managedAgents.list);
+  noteReleasedMachines(
+    s.shell,
+    releasedMachines.filter((name) => surplus.includes(name)),
+  );
   await retireAgents(s, surplus, reason);
   await provisioner.removeLeft();
   await provisioner.add(expected);

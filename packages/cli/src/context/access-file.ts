@@ -5,6 +5,7 @@ import { errnoOf } from "@aether/cloud/local/durable-file";
 import { parseAddress } from "@aether/core/kernel/address";
 import { clusterName } from "@aether/core/kernel/grammar";
 import { decodeText, type DecodedText } from "@aether/core/text/decode-text";
+import { quoted } from "@aether/core/text/shell-quote";
 import { certificateOf, personOf, type Person } from "../identity/person.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import { faultText } from "../shell/machine-fault.ts";
@@ -124,6 +125,6 @@ function cannotWrite(path: string, error: unknown): never {
 
 /** What to do with the file, as it can be typed. */
 export function importHint(path: string): string {
-  const word = /^[\w@./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  const word = /^[\w@./-]+$/.test(path) ? path : quoted(path);
   return `the file holds a private key: hand it over in private, then delete it\nnext, on the other computer: aether context import ${word}`;
 }

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { AgentLog } from "@aether/core/agent/routes";
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { Api } from "../context/api.ts";
+import { peekNode } from "../members/row.ts";
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
@@ -19,6 +20,8 @@ export const indexOfLine = (line: string): number => (Date.parse(line.split(" ",
 export async function showAgentLog(api: Api, name: string, limit: number, call: Invocation, shell: Shell): Promise<number> {
   const print = async (query: string): Promise<number> => {
     const { lines, next, fault } = await api.call<AgentLog>("GET", `${apiPaths.agents.log(name)}?${query}`);
+    if (fault !== undefined && (await peekNode(api, name))?.agent?.revoked === true)
+      throw new Failure(exit.rejected, `no log from the agent of ${name}: it is revoked`, "on its box: aether agent status");
     if (fault !== undefined)
       throw new Failure(
         exit.notReady,

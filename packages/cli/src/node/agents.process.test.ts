@@ -119,7 +119,7 @@ describe("agents, as an operator sees them", { timeout: 120_000 }, () => {
   });
 
   it("wrong input is named as it was typed", async () => {
-    expect(await says("agent token create --class GPU", exit.usage)).toContain('--class "GPU": expected');
+    expect(await says("agent token create --class a/b", exit.usage)).toContain('--class "a/b": expected');
     expect(await says("node list --label rack!=r7", exit.usage)).toContain("KEY=VALUE");
   });
 

@@ -2,12 +2,15 @@ import { Readable } from "node:stream";
 import { describe, expect, it } from "vitest";
 import type { Telemetry } from "@aether/core/agent/telemetry";
 import type { Api, EntryAnswer, LinesOptions, NodeAnswer } from "../context/api.ts";
+import type { Invocation } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
-import { painter } from "../shell/shell.ts";
+import { painter, type Shell } from "../shell/shell.ts";
 import { renderTable } from "../shell/table.ts";
+import { showAgentLog } from "./agent-logs.ts";
 import { nodeColumns } from "./columns.ts";
 import { drain } from "./drain.ts";
 import { profileOf } from "./profile.ts";
+import { confirmRevocation } from "./revoke.ts";
 import { renderSample, sortedBy, topColumns, type TopRow } from "./top-text.ts";
 import { NodeWatch } from "./watch.ts";
 
@@ -137,4 +140,30 @@ it("a watch reads only the node that changed, and everything after an outage", a
   expect([asked, feeds[0]?.from]).toEqual([["/v1/nodes/n2"], 8]);
   expect(await afterEvent()).toMatchObject([{ name: "n2", change: "removed" }]);
   expect(notes).toEqual(["no member answers; still trying", "the cluster answers again"]);
+});
+
+it("a revocation asks on a terminal, and goes on without one", async () => {
+  const api = { call: async () => ({ agent: { managed: false, revoked: false } }) } as unknown as Api;
+  const revoke = (inIsTerminal: boolean, typed: string, yes = false) =>
+    confirmRevocation(api, { inIsTerminal, ask: async () => typed } as unknown as Shell, "db", yes);
+  await expect(revoke(true, "")).rejects.toThrow("not confirmed");
+  await Promise.all([revoke(true, "db"), revoke(true, "", true), revoke(false, "")]);
+});
+
+it("the log of a revoked agent is refused with that reason", async () => {
+  const call = async (_method: string, path: string) =>
+    path.includes("/log") ? { fault: "no session" } : { agent: { revoked: true } };
+  await expect(showAgentLog({ call } as unknown as Api, "db", 1, {} as Invocation, {} as Shell)).rejects.toThrow("it is revoked");
+});
+
+it("a revocation needs --yes only while the cluster manages the agent's machine", async () => {
+  const revoke = (instances: readonly object[]) =>
+    confirmRevocation(
+      { call: async () => ({ agent: { managed: true }, instances }) } as unknown as Api,
+      {} as Shell,
+      "a1",
+      false,
+    );
+  await expect(revoke([{ node: "a1", agent: {}, state: "enrolled" }])).rejects.toThrow("deletes its cloud machine");
+  await revoke([]);
 });

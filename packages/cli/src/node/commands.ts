@@ -99,7 +99,7 @@ export const nodeCommands: readonly CommandSpec[] = [
       "A cloud machine that the leader made for the\nagent is deleted, with its disk.",
     examples: [{ line: "aether node revoke box1 --reason stolen", about: "" }],
     args: [nodeArgument],
-    flags: [reason, { name: "yes", short: "y", kind: "switch", about: "do not ask before a cloud machine is deleted" }],
+    flags: [reason, { name: "yes", short: "y", kind: "switch", about: "do not ask" }],
     outputs: tableAndJson,
     load: () => import("./revoke.ts"),
   },

@@ -1,21 +1,21 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/api/client-paths";
-import { isCloud, type Provider } from "@aether/core/kernel/grammar";
-import type { Api, ClusterAnswer, NodeAnswer, Written } from "../context/api.ts";
+import { mayLive } from "@aether/core/instance/transitions";
+import type { Api, InstancesAnswer, NodeAnswer, Written } from "../context/api.ts";
 import { membersBehind } from "../members/behind.ts";
 import { nodeNamed } from "../members/node-name.ts";
 import type { Run } from "../shell/command.ts";
 import { confirmByName } from "../shell/confirm.ts";
 import { exit } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
+import type { Shell } from "../shell/shell.ts";
 import { withAgents } from "./with-agents.ts";
 
 /** `aether node revoke NODE`: done when the entry is committed; says which members were not seen to apply it. */
 export const run: Run = (call, shell) =>
   withAgents(call, shell, async (connection) => {
     const name = await nodeNamed(connection.api, call.arg("node"));
-    if (await losesMachine(connection.api, name))
-      await confirmByName(shell, `revoking ${name} deletes its cloud machine and disk`, name, call.switched("yes"));
+    await confirmRevocation(connection.api, shell, name, call.switched("yes"));
     const options = { body: { reason: call.text("reason") }, idempotencyKey: randomUUID() };
     const { index, changed } = await connection.api.call<Written>("POST", apiPaths.agents.revoke(name), options);
     const pending = await membersBehind(connection, shell.home, index);
@@ -26,8 +26,17 @@ export const run: Run = (call, shell) =>
     return exit.done;
   });
 
-async function losesMachine(api: Api, name: string): Promise<boolean> {
+/** Without a terminal only the loss of a cloud machine needs --yes. */
+export async function confirmRevocation(api: Api, shell: Shell, name: string, yes: boolean): Promise<void> {
   const { agent } = await api.call<NodeAnswer>("GET", apiPaths.nodes.get(name));
-  if (agent?.managed !== true || agent.revoked) return false;
-  return isCloud((await api.call<ClusterAnswer>("GET", apiPaths.cluster.get)).provider as Provider);
+  if (agent == null || agent.revoked) return;
+  if (agent.managed && (await hasMachine(api, name)))
+    await confirmByName(shell, `revoking ${name} deletes its cloud machine and disk`, name, yes);
+  else if (shell.inIsTerminal)
+    await confirmByName(shell, `revoking ${name} cannot be undone: its box needs a new token`, name, yes);
+}
+
+async function hasMachine(api: Api, name: string): Promise<boolean> {
+  const { instances } = await api.call<InstancesAnswer>("GET", apiPaths.instances.list);
+  return instances.some(({ node, agent, state }) => node === name && agent !== undefined && mayLive(state));
 }

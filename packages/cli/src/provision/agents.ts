@@ -5,7 +5,7 @@ import { agentLevelFirst } from "@aether/core/agent-protocol/endpoint";
 import { tokenIdOf } from "@aether/core/agent-protocol/token";
 import { CreateAgentToken } from "@aether/core/agent-token/commands";
 import { DrainAgent, ShutDownAgent } from "@aether/core/agent/commands";
-import type { ManagedAgent, ManagedAgentsAnswer } from "@aether/core/agent/managed-routes";
+import type { ManagedAgent, ManagedAgentsAnswer } from "@aether/core/instance/managed-agent-routes";
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { Command } from "@aether/core/kernel/command";
 import { makeToken } from "@aether/node/agent/keys";

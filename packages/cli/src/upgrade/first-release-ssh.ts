@@ -1,9 +1,9 @@
 /** Members of 0.1.0 on machines: their folder of releases is written over the person's own ssh, and /opt/aether is replaced once. */
 import { createReadStream } from "node:fs";
-import { quoted } from "@aether/cloud/hosts/program";
 import { hostOf } from "@aether/core/config/hosts-settings";
 import { parseAddress } from "@aether/core/kernel/address";
 import { firstRelease, firstReleaseId } from "@aether/core/upgrade/versions";
+import { quoted } from "@aether/core/text/shell-quote";
 import { bundleMark, paths } from "@aether/node/enrolment/start-script";
 import { nothingSelected, parseSelection } from "@aether/node/release/folder";
 import type { MemberView } from "../members/members.ts";

@@ -3,9 +3,10 @@ import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
 import type { Host } from "@aether/core/config/hosts-settings";
 import { parseAddress } from "@aether/core/kernel/address";
+import { quoted } from "@aether/core/text/shell-quote";
 import { errnoOf } from "../local/durable-file.ts";
 import type { Logins } from "./logins.ts";
-import { lastWords, plainLines, quoted } from "./program.ts";
+import { lastWords, plainLines } from "./program.ts";
 
 export interface Listener {
   readonly host: Host;

@@ -67,6 +67,3 @@ export const plainLines = (text: string): readonly string[] =>
 
 /** Why it failed, in one line. */
 export const lastWords = ({ err, code }: Ended): string => plainLines(err).slice(-2).join("; ") || `exit code ${code}`;
-
-/** One word of a POSIX shell, whatever the text is. */
-export const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;

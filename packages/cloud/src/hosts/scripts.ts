@@ -1,6 +1,6 @@
 /** The POSIX scripts that change a host. Each runs as root and can be repeated; docs/internals/hosts.md has their files. */
+import { quoted } from "@aether/core/text/shell-quote";
 import type { Installation } from "./installations.ts";
-import { quoted } from "./program.ts";
 
 export const claimFile = "/etc/aether/instance.json";
 export const uninstaller = "/etc/aether/uninstall.sh";

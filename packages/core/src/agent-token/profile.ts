@@ -8,10 +8,7 @@ export const labelsMax = 64;
 const labelKey = /^[a-z0-9](?:[a-z0-9._/-]{0,61}[a-z0-9])?$/;
 const labelKeyRule = "1 to 63 lower-case letters, digits and inner . _ / -";
 
-export const GroupName = matching(
-  /^[a-z0-9](?:[a-z0-9._-]{0,61}[a-z0-9])?$/,
-  "1 to 63 lower-case letters, digits and inner . _ -",
-);
+export const GroupName = matching(/^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/, "1 to 63 letters, digits and inner . _ -");
 export const LabelKey = matching(labelKey, labelKeyRule);
 export const Labels = Schema.Record(
   Schema.String,

@@ -8,7 +8,6 @@ import { agentBackup } from "./restore.ts";
 import { agentNodeRoutes, agentRoutes } from "./routes.ts";
 import { agents, evolveAgent } from "./state.ts";
 import { agentView } from "./view.ts";
-import { managedAgentRoutes } from "./managed-routes.ts";
 
 export const agent = defineNoun({
   ...agents,
@@ -16,7 +15,7 @@ export const agent = defineNoun({
   commands: [...joinRules, ...agentRules],
   evolve: evolveAgent,
   controller: agentController,
-  routes: [agentNodeRoutes, managedAgentRoutes, agentRoutes],
+  routes: [agentNodeRoutes, agentRoutes],
   view: agentView,
   backup: agentBackup,
 });

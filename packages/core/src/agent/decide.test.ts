@@ -3,6 +3,9 @@ import { agentToken } from "../agent-token/agent-token.ts";
 import { generationBackup } from "../generation/restore.ts";
 import { generationController } from "../generation/controller.ts";
 import { currentGeneration } from "../generation/state.ts";
+import { decideRecover } from "../cluster-rules/recover.ts";
+import { InstanceGone, InstanceWanted } from "../instance/events.ts";
+import { releasedAgentMachines } from "../instance/state.ts";
 import type { Controller } from "../kernel/controller.ts";
 import { clusterId, memberOf, readyCluster, type RulesBench } from "../testing/rules-bench.ts";
 import { agentController } from "./controller.ts";
@@ -183,4 +186,30 @@ describe("a restore", () => {
     run(generationController);
     expect(currentGeneration(bench.world)).toMatchObject({ generation: 1_798_000_000, settled: false });
   });
+});
+
+it("keeps the capitals of class and pool, and labels no revoked agent", () => {
+  join("box", token({ class: "C" }));
+  bench.try({ type: "LabelAgent", id: "box", pool: "EU-West" });
+  bench.try({ type: "RevokeAgent", id: "box" });
+  expect(bench.try({ type: "LabelAgent", id: "box", class: "D" })).toMatchObject(saying("is revoked"));
+  expect(rowOf("box").profile).toMatchObject({ class: "C", pool: "EU-West" });
+});
+
+it("knows the machines of agents that a recovery has released, and not those of members or deleted ones", () => {
+  const spec = { attempt: 1, zone: "", size: "cx23", spec: "", why: "", provider: "hetzner" } as const;
+  const wanted = ["a1", "a2"].map((name) => InstanceWanted.of(name, { ...spec, agent: { join: [], hash: draw() } }));
+  const deleted = InstanceGone.of("a2", { attempt: 1, how: "deleted", fruitless: 0 });
+  bench.world.apply([...wanted, InstanceWanted.of("n2", spec), deleted], { actor: memberOf("n1") });
+  expect(releasedAgentMachines(bench.world)).toEqual([]);
+  const recovery = decideRecover(bench.world, {
+    old: 1,
+    clusterId: "cd".repeat(16),
+    member: 9,
+    address: null,
+    upTo: 20,
+    chain: draw(),
+  });
+  bench.world.apply("events" in recovery ? recovery.events : [], { actor: memberOf("n1") });
+  expect(releasedAgentMachines(bench.world)).toEqual(["a1"]);
 });

@@ -41,6 +41,7 @@ export const agentRules = [
   commands.LabelAgent.decidedBy(
     withRow((row, command) => {
       const { id, remove = [] } = command;
+      if (row.revoked) return illegal(id, row, "it has to join again, with a new token");
       if (row.key === null) return reject("not_ready", `node ${id} has not joined yet`, "label it when it has");
       const changed = changedProfile(command.clearLimits === true ? { ...row.profile, limits: {} } : row.profile, command);
       const labels = Object.entries(changed.labels).filter(([key]) => !remove.includes(key));
@@ -73,7 +74,7 @@ export const agentRules = [
         return reject("invalid", `node ${id}: a forced shutdown needs a reason`, "say why: it stays in the history");
       const isActive = standingOf(row) === "active";
       if (isActive && !force && row.duty !== "decommissioned")
-        return illegal(id, row, `drain it first: aether node drain ${id}; or use force and a reason`);
+        return illegal(id, row, `drain it first: aether node drain ${id}; or add --force --reason TEXT`);
       const started = events.AgentShutdownStarted.of(id, { forced: force, reason });
       return {
         events: isActive && row.contact !== "lost" ? [started] : [started, events.AgentLeft.of(id, { confirmed: false })],

@@ -46,6 +46,9 @@ export const apiPaths = {
     list: "/v1/backup/repository",
     file: (file: string) => `/v1/backup/repository/${encode(file)}`,
   },
+  managedAgents: {
+    list: "/v1/managed-agents",
+  },
   instances: {
     list: "/v1/instances",
   },
@@ -75,9 +78,6 @@ export const apiPaths = {
     revoke: (name: string) => `/v1/nodes/${encode(name)}/revoke`,
     log: (name: string) => `/v1/nodes/${encode(name)}/log`,
     telemetry: "/v1/telemetry",
-  },
-  managedAgents: {
-    list: "/v1/managed-agents",
   },
   agentPeers: {
     heard: "/v1/peer/agents/heard",

@@ -3,7 +3,7 @@ import { reject, type Decision } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { InstanceGone } from "../instance/events.ts";
-import { instances } from "../instance/state.ts";
+import { instances, releasedByRecovery } from "../instance/state.ts";
 import { mayLive } from "../instance/transitions.ts";
 import { NodeLeft, NodeRecovered, NodeShutdownStarted } from "../node/events.ts";
 import { allMembers, type NodeRow } from "../node/state.ts";
@@ -74,7 +74,7 @@ const releasedInstances = (world: World, upTo: number): readonly DomainEvent[] =
     .filter(({ row }) => mayLive(row.state))
     .toSorted((a, b) => (a.id < b.id ? -1 : 1))
     .map(({ id, row: { attempt } }) =>
-      InstanceGone.of(id, { attempt, how: `let go: the cluster was recovered at entry ${upTo}`, fruitless: 0 }),
+      InstanceGone.of(id, { attempt, how: `${releasedByRecovery} at entry ${upTo}`, fruitless: 0 }),
     );
 
 function takenOut({ name, member, duty }: NodeRow, reason: string): readonly DomainEvent[] {

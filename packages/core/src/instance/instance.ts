@@ -2,6 +2,7 @@
 import { defineNoun } from "../kernel/noun.ts";
 import { instanceRules } from "./decide.ts";
 import { instanceEvents } from "./events.ts";
+import { managedAgentRoutes } from "./managed-agent-routes.ts";
 import { evolveInstance, instances } from "./state.ts";
 
 export const instance = defineNoun({
@@ -9,4 +10,5 @@ export const instance = defineNoun({
   events: instanceEvents,
   commands: instanceRules,
   evolve: evolveInstance,
+  routes: [managedAgentRoutes],
 });

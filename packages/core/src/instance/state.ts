@@ -1,7 +1,7 @@
 /** The machine of a node in a cloud: what was wanted of the vendor and what was seen. The id is the node's name. */
 import type { EventContext } from "../kernel/event.ts";
 import type { Provider } from "../kernel/grammar.ts";
-import type { Table } from "../kernel/world.ts";
+import type { Table, World } from "../kernel/world.ts";
 import type { AgentJoin, InstanceAdopted, InstanceEvent, InstanceWanted } from "./events.ts";
 import { mayLive, stateAfter, type InstanceState } from "./transitions.ts";
 
@@ -63,6 +63,15 @@ export const instances: Table<InstanceRow, "zone" | "agentZone" | "state" | "ven
     vendorId: (row) => (row.id === null ? [] : [row.id]),
   },
 };
+
+/** How `why` begins when a recovery gave the machine up without deleting it. It is stored in logs. */
+export const releasedByRecovery = "let go: the cluster was recovered";
+
+/** The agents whose machines a recovery gave up. The log does not learn when somebody deletes them. */
+export const releasedAgentMachines = (world: World): readonly string[] =>
+  world
+    .by(instances, "state", "gone")
+    .flatMap(({ id, row }) => (row.agent !== undefined && row.why.startsWith(releasedByRecovery) ? [id] : []));
 
 export const triedMax = 64;
 /** So many attempts may come to nothing before an operator is waited for. */

@@ -110,6 +110,6 @@ function agentStillDrains(world: World, name: string): Rejection | null {
   return reject(
     "illegal_transition",
     `the agent of node ${name} is draining`,
-    `wait for it: aether node drain ${name}; or use force and a reason`,
+    `wait for it: aether node drain ${name}; or add --force --reason TEXT`,
   );
 }

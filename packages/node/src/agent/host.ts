@@ -1,4 +1,5 @@
 /** What the program around an agent hands to it, and how the agent's process fails. */
+import { quoted } from "@aether/core/text/shell-quote";
 import type { AgentPorts } from "./ports.ts";
 
 export interface AgentHost {
@@ -27,4 +28,4 @@ export class AgentFault extends Error {
 }
 
 /** For a hint that is typed into a shell. */
-export const shellWord = (text: string): string => (/^[\w./:,=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
+export const shellWord = (text: string): string => (/^[\w./:,=-]+$/.test(text) ? text : quoted(text));

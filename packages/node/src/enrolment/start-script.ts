@@ -1,4 +1,5 @@
 /** What runs on a new machine before aetherd does: a script of POSIX sh and a unit of systemd. */
+import { quoted } from "@aether/core/text/shell-quote";
 import { finalExitCodes } from "../process/exit-codes.ts";
 import { daemonNodeOptions } from "../process/node-options.ts";
 import type { JoinFileVersion } from "./join-file.ts";
@@ -118,8 +119,6 @@ const runAnyRelease = (): string => `if [ "\${1:-}" = run ]; then
   exec "$@" ${joinFileNames[1].option} "$older"
 fi
 `;
-
-const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
 
 export const aetherdLine = (nodeOptions: readonly string[]): string =>
   [`${paths.home}/bin/node`, ...nodeOptions, `${paths.home}/aetherd.js`].join(" ");

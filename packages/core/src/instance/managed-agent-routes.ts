@@ -3,7 +3,8 @@ import * as Schema from "effect/Schema";
 import { consistency, Count, named } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
 import { contacts, duties } from "../node/transitions.ts";
-import { agents, standingOf } from "./state.ts";
+import { agents, standingOf } from "../agent/state.ts";
+import { releasedAgentMachines } from "./state.ts";
 
 const ManagedAgent = Schema.Struct({
   name: Schema.String,
@@ -16,7 +17,12 @@ export type ManagedAgent = typeof ManagedAgent.Type;
 
 export const ManagedAgentsAnswer = named(
   "ManagedAgents",
-  Schema.Struct({ index: Count, agents: Schema.Array(ManagedAgent), joinedByHand: Count }),
+  Schema.Struct({
+    index: Count,
+    agents: Schema.Array(ManagedAgent),
+    joinedByHand: Count,
+    releasedMachines: Schema.Array(Schema.String),
+  }),
 );
 
 export const managedAgentRoutes = routeGroup("managedAgents", "Agents that the cluster's provider makes.", {
@@ -25,7 +31,9 @@ export const managedAgentRoutes = routeGroup("managedAgents", "Agents that the c
     path: "/v1/managed-agents",
     roles: readers,
     summary: "The provider's agents and those of members",
-    description: "Without those that have left. Of the other agents it has only the number, `joinedByHand`.",
+    description:
+      "Without those that have left. Of the other agents it has only the number, `joinedByHand`. " +
+      "`releasedMachines` names the agents whose cloud machines a recovery gave up without deleting them.",
     query: consistency,
     success: ManagedAgentsAnswer,
     read: (world, { index }) => {
@@ -39,7 +47,12 @@ export const managedAgentRoutes = routeGroup("managedAgents", "Agents that the c
           reason: row.reason,
         }));
       const active = shown.filter(({ standing }) => standing === "active");
-      return { index, agents: shown, joinedByHand: world.countBy(agents, "standing", "active") - active.length };
+      return {
+        index,
+        agents: shown,
+        joinedByHand: world.countBy(agents, "standing", "active") - active.length,
+        releasedMachines: releasedAgentMachines(world),
+      };
     },
   }),
 });
