@@ -4,6 +4,7 @@ import { makeDial } from "@aether/node/agent/dial";
 import type { AgentIdentity, AgentPorts, Orders } from "@aether/node/agent/ports";
 import { ownView } from "@aether/node/agent/view";
 import { startTestAgent } from "@aether/node/testing/test-agent";
+import { releaseSlot, takeSlot } from "./dial-slots.ts";
 import { sample } from "./sample.ts";
 
 export class Box {
@@ -20,6 +21,7 @@ export class Box {
   readonly #identity: AgentIdentity;
   readonly #dial: AgentPorts["dial"];
   #address = "";
+  #link: "closed" | "dialling" | "open" = "closed";
   #destination: string | null = null;
   #onView: () => void = () => undefined;
 
@@ -41,6 +43,7 @@ export class Box {
   /** Resolves with its first view. */
   start(): Promise<void> {
     this.#agent = startTestAgent(this.#identity, "", {
+      clock: { now: () => performance.now(), after: (ms, f) => this.#after(ms, f) },
       telemetry: () => sample,
       random: () => (this.#destination === null ? Math.random() : 0),
       saveView: async () => this.#onView(),
@@ -49,7 +52,17 @@ export class Box {
         this.faults.push(this.#agent?.session.fault ?? "");
         this.cut = () => events.onClose("the connection was cut");
         this.#address = this.#destination ?? chosen;
-        return this.#dial(this.#address, identity, events);
+        this.#link = "dialling";
+        const onOpen = (clusterId: string): void => {
+          this.#become("open");
+          events.onOpen(clusterId);
+        };
+        const link = this.#dial(this.#address, identity, { ...events, onOpen });
+        const close = (): void => {
+          link.close();
+          this.#become("closed");
+        };
+        return { ...link, close };
       },
     });
     return this.#nextView();
@@ -64,6 +77,21 @@ export class Box {
 
   stop(): void {
     this.#agent?.stop();
+  }
+
+  /** Without a connection, an agent's one timer is the pause before its next dial. */
+  #after(ms: number, f: () => void): () => void {
+    let leaveQueue: (() => void) | undefined;
+    const timer = setTimeout(() => (this.#link === "closed" ? (leaveQueue = takeSlot(f)) : f()), ms);
+    return () => {
+      clearTimeout(timer);
+      leaveQueue?.();
+    };
+  }
+
+  #become(link: "closed" | "open"): void {
+    if (this.#link === "dialling") setImmediate(releaseSlot);
+    this.#link = link;
   }
 
   #nextView(): Promise<void> {

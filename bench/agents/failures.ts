@@ -42,7 +42,13 @@ export async function storm(fleet: Fleet, until: Verdict): Promise<Storm> {
       box.faults.length = 0;
       box.cut();
     }
-    const [confirmedAt, detected] = await Promise.all([fleet.confirmed(began).then(() => performance.now()), ...dying]);
+    const [confirmedMs, detected] = await Promise.all([
+      fleet.confirmed(began).then(
+        () => performance.now() - began,
+        () => null,
+      ),
+      ...dying,
+    ]);
     // A write of the kill's own milliseconds may still have reached the old leader.
     const writes = probe.samples.filter(({ asked }) => asked > killedAt + 100);
     const resumedAt = lowest(writes.map(({ acknowledged }) => acknowledged));
@@ -66,7 +72,7 @@ export async function storm(fleet: Fleet, until: Verdict): Promise<Storm> {
       slowestCommitMs: highest(
         writes.filter(({ asked }) => asked > resumedAt).map(({ asked, acknowledged }) => acknowledged - asked),
       ),
-      confirmedMs: confirmedAt - began,
+      confirmedMs,
       loadStallMs: delay.max / 1e6,
       wronglySuspected,
       leasesLapsed: boxes.filter((box) => box.lapsed(began)).length,

@@ -55,7 +55,8 @@ export interface Storm extends Detection {
   readonly elections: number;
   readonly firstCommitMs: number;
   readonly slowestCommitMs: number;
-  readonly confirmedMs: number;
+  /** Null: not within a minute. */
+  readonly confirmedMs: number | null;
   readonly wronglySuspected: number;
   readonly leasesLapsed: number;
 }

@@ -58,7 +58,7 @@ export class Fleet {
   /** Waits until all have a session, elsewhere than at `dead`, and a lease for a heartbeat that they sent after `since`. */
   async confirmed(since: number, dead?: string): Promise<void> {
     const holds = (box: Box): boolean => box.leaseUntil > since + leaseMs && box.member !== null && box.member !== dead;
-    await eventually("all agents are confirmed", 120_000, () => this.boxes.every(holds) || undefined);
+    await eventually("all agents are confirmed", 60_000, () => this.boxes.every(holds) || undefined);
   }
 
   /** Closes the sockets of the last ones without a word, as SIGKILL does. */

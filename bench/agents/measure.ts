@@ -86,9 +86,14 @@ async function overSockets(
   };
 }
 
-function step<T>(what: string, work: Promise<T>): Promise<T> {
+/** Shows each figure at once, so that a later failure does not lose it. */
+async function step<T>(what: string, work: Promise<T>): Promise<T> {
   say(`  ${process.uptime().toFixed(0).padStart(4)} s  ${what}`);
-  return work;
+  const figures = await work;
+  say(
+    `          ${JSON.stringify(figures, (_, value: unknown) => (typeof value === "number" ? Number(value.toFixed(2)) : value))}`,
+  );
+  return figures;
 }
 
 async function idleStep(fleet: Fleet, window: Window): Promise<IdleStep> {

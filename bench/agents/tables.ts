@@ -81,7 +81,7 @@ const storm = ({ storm: s }: AgentsData): string =>
     ["slowest commit from then on", `${whole(s.slowestCommitMs)} ms`],
     ...Object.entries(s.dials).map(([why, count]) => [`dials after "${why}"`, whole(count)]),
     ["longest stall of the process that holds the agents", `${whole(s.loadStallMs)} ms`],
-    ["all agents confirmed after", seconds(s.confirmedMs)],
+    ["all agents confirmed after", s.confirmedMs === null ? "**more than a minute**" : seconds(s.confirmedMs)],
     ["live agents suspected", whole(s.wronglySuspected)],
     ["agents whose lease lapsed", whole(s.leasesLapsed)],
     ["the fleet is judged again after", seconds(highest(s.suspectedMs))],
