@@ -23,7 +23,7 @@ const plans = {
     window: { settleMs: beatMs + 1_000, ms: 2 * beatMs },
     until: "lost",
     inProcess: [5_000, 10_000, 20_000],
-    heartbeats: 400_000,
+    heartbeats: 120_000,
   },
   quick: { window: { settleMs: 0, ms: 1_000 }, until: "suspected", inProcess: [1_000, 5_000], heartbeats: 20_000 },
 } as const;
@@ -109,7 +109,6 @@ async function idleStep(fleet: Fleet, window: Window): Promise<IdleStep> {
   };
 }
 
-/** Twice the usual rounds, because the difference looked for is small. */
 async function commits(stage: Stage, withAgents: BenchCluster): Promise<AgentsData["commits"]> {
   const { rounds, seconds, quick } = stage.options;
   const clusters = { with: withAgents, without: await stage.aether(undefined, undefined, true) };
@@ -118,7 +117,7 @@ async function commits(stage: Stage, withAgents: BenchCluster): Promise<AgentsDa
   const total = Math.ceil((await clusters.without.load(warmUp)).perSecond * seconds);
   const measured = { with: new Array<CommitRound>(), without: new Array<CommitRound>() };
   const sides = ["with", "without"] as const;
-  for (let round = 0; round < (quick ? rounds : 2 * rounds); round++) {
+  for (let round = 0; round < rounds; round++) {
     for (const side of round % 2 === 0 ? sides : sides.toReversed()) {
       const { result, cpuMs } = await spentOn(clusters[side].pids, () => clusters[side].load({ inFlight, total }));
       measured[side].push({ perSecond: result.perSecond, p99: result.p99, cpuMs: (1_000 * cpuMs) / result.count });
