@@ -14,7 +14,7 @@ export interface UplinkOwner {
   onConfirmed(leaseUntil: number): void;
 }
 
-/** A member lets a connection wait up to four seconds for its handshake. */
+/** Up to three times as long after rounds of failures: on a slow line, or at busy members, no attempt would finish otherwise. */
 const connectMs = 5_000;
 const hedgeMs = 750;
 const retryMsMax = 600_000;
@@ -91,7 +91,7 @@ export class Uplink {
     const leaseLeftMs = this.#leaseUntil - this.#p.clock.now();
     if (left.length > 1 && leaseLeftMs > 0)
       this.#after(Math.min(connectMs, Math.max(hedgeMs, leaseLeftMs - connectMs)), () => this.#attempt());
-    else this.#expect(connectMs, "no connection");
+    else this.#expect(connectMs * Math.min(3, Math.max(1, this.#rounds)), "no connection");
     const { level, version, boot } = this.#p;
     let clusterId = "";
     const link = this.#p.dial(address, this.#owner.identity(), {

@@ -10,15 +10,15 @@ function storm(count: number) {
   return { clock, seen };
 }
 
-it("a storm gets 500 handshakes a second, and those beyond 2,000 waiting are closed", async () => {
-  const { clock, seen } = storm(3_005);
+it("a storm gets 1,000 handshakes a second, and those beyond 2,000 waiting are closed", async () => {
+  const { clock, seen } = storm(3_010);
   await clock.advance(999);
-  expect(seen).toEqual({ begun: 500, closed: 1_000 });
+  expect(seen).toEqual({ begun: 1_000, closed: 1_000 });
 });
 
 it("no handshake is spent on a connection whose agent has given up", async () => {
   const { clock, seen } = storm(100);
   clock.skip(5_000);
   await clock.advance(100);
-  expect([seen, clock.waiting()]).toEqual([{ begun: 5, closed: 95 }, 0]);
+  expect([seen, clock.waiting()]).toEqual([{ begun: 10, closed: 90 }, 0]);
 });

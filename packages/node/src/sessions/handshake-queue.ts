@@ -1,12 +1,12 @@
 /** Lets connections begin their handshakes at a steady rate, so that a storm of agents leaves the event loop to Raft. */
 import type { Clock } from "@aether/raft/types";
 
-export const handshakesPerSecond = 500;
+export const handshakesPerSecond = 1_000;
 export const waitingMax = 2_000;
 const turnMs = 10;
 const perTurn = (handshakesPerSecond * turnMs) / 1_000;
-/** Its agent has given up by then: a handshake would be wasted. */
-const waitMsMax = 4_000;
+/** Its agent may give up before a later handshake ends, which would waste it. */
+const waitMsMax = 2_000;
 
 export class HandshakeQueue<T extends { destroy(): void }> {
   readonly #timers: Clock;

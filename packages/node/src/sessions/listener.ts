@@ -26,6 +26,11 @@ export interface ListenerOptions {
   readonly onRefused: SessionPorts["onRefused"];
 }
 
+/**
+ * Short, because a busy event loop accepts slowly: from a long backlog it would take only connections whose agents have given up.
+ * Beyond it the kernel drops the SYN, and the agent's kernel sends it again.
+ */
+const backlog = 128;
 const upgradeMs = 5_000;
 const lastWordMs = 2_000;
 
@@ -49,7 +54,7 @@ export async function listenForAgents(o: ListenerOptions): Promise<() => void> {
     queue.add(raw);
   });
   server.maxConnections = o.connectionsMax;
-  await once(server.listen({ host: o.host, port: o.port, backlog: 4_096 }), "listening");
+  await once(server.listen({ host: o.host, port: o.port, backlog }), "listening");
   server.on("drop", o.onFull).on("error", o.onFull);
   return () => {
     server.close();

@@ -14,6 +14,7 @@ import { listenForAgents } from "./listener.ts";
 import { Liveness } from "./liveness.ts";
 import type { Confirmation, Heard, SessionPorts } from "./ports.ts";
 import type { Question, Reply } from "./questions.ts";
+import { sharedBarrier } from "./shared-barrier.ts";
 
 export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "tellLeader" | "authority"> {
   readonly store: EventStore;
@@ -56,7 +57,14 @@ export class AgentService {
     };
     this.liveness = new Liveness(p);
     const authority = keepAuthority(p.clusterId, () => p.tls.authority());
-    this.hub = new Hub({ ...p, relay: `${p.member}/${Date.now()}`, tellLeader: (heard) => this.#tellLeader(heard), authority });
+    const gateway = { ...p.gateway, barrier: sharedBarrier(p.timers, (ms) => p.gateway.barrier(ms)) };
+    this.hub = new Hub({
+      ...p,
+      gateway,
+      relay: `${p.member}/${Date.now()}`,
+      tellLeader: (heard) => this.#tellLeader(heard),
+      authority,
+    });
     const listenIfNeeded = (): void => {
       if (p.store.world.get(generations, generationId) === undefined) return;
       this.#close();
