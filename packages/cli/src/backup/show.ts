@@ -30,7 +30,9 @@ export const run: Run = async (call, shell) => {
 /** The commit for people; `nowMs` is what its age is counted from. */
 export function renderCommit(answer: BackupAnswer, nowMs: number, paint: Paint): string {
   const { manifest, message, changes, changesTotal } = answer;
-  const counts = Object.entries(manifest.counts).map(([noun, count]) => `${noun} ${count}`);
+  const counts = Object.entries(manifest.counts)
+    .filter(([, count]) => count > 0)
+    .map(([noun, count]) => `${noun} ${count}`);
   const shown = changes.slice(0, changesShown);
   const hidden = changesTotal - shown.length;
   return [
