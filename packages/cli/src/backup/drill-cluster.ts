@@ -70,6 +70,7 @@ export class DrillCluster {
   private readonly steps: Steps;
   private readonly waitMs: number;
   private running: Promise<unknown> = Promise.resolve();
+  private removed: Promise<void> | undefined;
 
   private constructor(shell: Shell, folder: string, lock: FolderLock, waitMs: number) {
     this.lock = lock;
@@ -150,10 +151,9 @@ export class DrillCluster {
     await this.remove();
   }
 
-  /** Ends the member's process and removes the folder. Again is harmless. */
-  async remove(): Promise<void> {
-    await removeFolder(this.folder);
-    await this.lock.release();
+  /** Ends the member's process and removes the folder. Only once: a second removal beside the first would make folders again. */
+  remove(): Promise<void> {
+    return (this.removed ??= removeFolder(this.folder).then(() => this.lock.release()));
   }
 }
 
