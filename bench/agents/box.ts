@@ -22,6 +22,7 @@ export class Box {
   readonly #dial: AgentPorts["dial"];
   #address = "";
   #link: "closed" | "dialling" | "open" = "closed";
+  #opening = false;
   #destination: string | null = null;
   #onView: () => void = () => undefined;
 
@@ -54,13 +55,16 @@ export class Box {
         this.#address = this.#destination ?? chosen;
         this.#link = "dialling";
         const onOpen = (clusterId: string): void => {
+          // The agent closes the other dials that it has begun; they must not leave the box closed.
+          this.#opening = true;
           this.#become("open");
           events.onOpen(clusterId);
+          this.#opening = false;
         };
         const link = this.#dial(this.#address, identity, { ...events, onOpen });
         const close = (): void => {
           link.close();
-          this.#become("closed");
+          if (!this.#opening) this.#become("closed");
         };
         return { ...link, close };
       },
