@@ -1,8 +1,6 @@
 /** What operators say of a node, and the node never says of itself. */
 import * as Schema from "effect/Schema";
-import { between } from "../kernel/fields.ts";
-
-const matching = (pattern: RegExp, expected: string) => Schema.String.check(Schema.isPattern(pattern, { expected }));
+import { between, matching } from "../kernel/fields.ts";
 
 export const labelsMax = 64;
 const labelKey = /^[a-z0-9](?:[a-z0-9._/-]{0,61}[a-z0-9])?$/;

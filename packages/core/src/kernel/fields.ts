@@ -13,7 +13,13 @@ import {
 } from "./grammar.ts";
 import { jsonFault } from "./json.ts";
 
-const word = (g: Grammar) => Schema.String.check(Schema.isPattern(g.pattern, { expected: g.expected }));
+/** `expected` completes "expected …". */
+export const matching = (pattern: RegExp, expected: string) => Schema.String.check(Schema.isPattern(pattern, { expected }));
+const word = (g: Grammar) => matching(g.pattern, g.expected);
+
+export const listOf = <S extends Schema.Top>(item: S, max: number) =>
+  Schema.Array(item).check(Schema.isMaxLength(max, { expected: `at most ${max} entries` }));
+
 /** A whole number of this range, both ends included. */
 export const between = (minimum: number, maximum: number) => {
   const expected = `a whole number from ${minimum} to ${maximum}`;

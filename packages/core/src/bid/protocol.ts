@@ -1,0 +1,78 @@
+/** The question `bid` and its answer. Plain code: agents load it. The rules are in docs/internals/workloads.md. */
+
+export const bidTopic = "bid";
+/** Of the formula and of the inputs that it reads. */
+export const bidVersion = 1;
+export const windowMs = 250;
+
+export interface Amounts {
+  readonly cpuMillis: number;
+  readonly memoryBytes: number;
+  readonly diskBytes: number;
+}
+
+/** What a placement holds of its node, or the sum over all of them. */
+export interface Reservation extends Amounts {
+  /** The part of `memoryBytes` that a balloon can take back. */
+  readonly balloonBytes: number;
+  /** Room in the node's view: 1 for each 8 KiB of the template. */
+  readonly units: number;
+}
+
+/** A pool's part of the formula. */
+export interface BidRules {
+  readonly cpuOvercommit: number;
+  readonly memoryOvercommit: number;
+  readonly balloonOvercommit: number;
+  readonly hostReservePercent: number;
+  readonly weights: { readonly cpu: number; readonly memory: number; readonly disk: number };
+}
+
+/** `outside`: what is in use by anything but Aether's workloads and volumes. Whole numbers. */
+export type Supply = { readonly total: number; readonly outside: number } | "unknown";
+
+/** A node's inputs to the formula. */
+export interface Offer {
+  readonly cpuMillis: Supply;
+  readonly memoryBytes: Supply;
+  /** Of the file system that holds the workloads. */
+  readonly diskBytes: Supply;
+  /** Whole °C between the hottest sensor and its limit; 80 °C is the limit of one that names none. */
+  readonly thermalMargin: number | "unknown";
+  /** Whole percent, of the most worn disk. */
+  readonly wear: number | "unknown";
+}
+
+export interface BidRequest {
+  readonly pool: string;
+  readonly reservation: Reservation;
+  /** What only the node can check, such as "container" or "program:java". */
+  readonly needs: readonly string[];
+}
+
+export interface Announcement {
+  readonly v: number;
+  readonly pools: Readonly<Record<string, BidRules>>;
+  /** Workloads that ask for the same share one request. */
+  readonly requests: readonly BidRequest[];
+}
+
+export interface BidAnswer {
+  readonly v: number;
+  readonly offer: Offer;
+  /** For each request 1 to 1000, or −1. */
+  readonly bids: readonly number[];
+  /** Why not, for each need that the node cannot meet or does not know. */
+  readonly lacks: Readonly<Record<string, string>>;
+}
+
+export const noReservation: Reservation = { cpuMillis: 0, memoryBytes: 0, diskBytes: 0, balloonBytes: 0, units: 0 };
+
+/** `a` plus `times` × `b`. */
+export const plus = (a: Reservation, b: Partial<Reservation>, times = 1): Reservation => ({
+  cpuMillis: a.cpuMillis + times * (b.cpuMillis ?? 0),
+  memoryBytes: a.memoryBytes + times * (b.memoryBytes ?? 0),
+  diskBytes: a.diskBytes + times * (b.diskBytes ?? 0),
+  balloonBytes: a.balloonBytes + times * (b.balloonBytes ?? 0),
+  units: a.units + times * (b.units ?? 0),
+});

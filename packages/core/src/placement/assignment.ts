@@ -1,0 +1,25 @@
+/** A placement as its node's view has it, under "placement/ID". */
+import type { Reservation } from "../bid/protocol.ts";
+import type { Template } from "../workload-spec/spec.ts";
+
+export interface Assignment {
+  /** It never goes back to "running". */
+  readonly wanted: "running" | "stopped";
+  readonly workload: string;
+  /** "0", "1", …; the node's name for a daemon. `workload.slot` names the instance, wherever it runs. */
+  readonly slot: string;
+  readonly type: "service" | "daemon" | "job";
+  /** Of the entry that placed it. A later placement of the instance has a higher one. */
+  readonly index: number;
+  /** When it rises, the node restarts the instance in place. */
+  readonly run: number;
+  /** The due time that a scheduled job runs for, Unix milliseconds. */
+  readonly dueAt: number | null;
+  readonly tenant: string | null;
+  readonly vlan: number | null;
+  readonly reservation: Reservation;
+  readonly template: Template;
+}
+
+/** `ended`: the node keeps only its log, until the placement leaves the view. */
+export type PlacementView = Assignment | { readonly wanted: "ended" };

@@ -1,0 +1,31 @@
+/** What a template asks of a node besides room. The node checks each before it bids (docs/internals/workloads.md). */
+import type { Template } from "./spec.ts";
+
+export function needsOf(template: Template, tenant: string | undefined): readonly string[] {
+  const { kind, vm, ports, volumes, mounts } = template;
+  return [
+    ...new Set([
+      vm?.engine ?? kind,
+      ...programsOf(template).map((program) => `program:${program}`),
+      ...ports.flatMap(({ host, protocol }) => (host === undefined ? [] : [`port:${portKey(host, protocol)}`])),
+      ...volumes.map(({ driver }) => `driver:${driver}`),
+      ...mounts.map(({ source }) => `folder:${source}`),
+      ...(kind === "vm" && mounts.length > 0 ? ["virtiofs"] : []),
+      ...secretsOf(template).map((path) => `secret:${tenant === undefined ? "" : `tenants/${tenant}/`}${path}`),
+    ]),
+  ];
+}
+
+export const portKey = (port: number, protocol: string): string => `${port}/${protocol === "udp" ? "udp" : "tcp"}`;
+
+/** A relative path names a file that the workload brings. */
+function programsOf({ kind, command: [program], artifact }: Template): readonly string[] {
+  if (kind !== "process") return [];
+  if (program === undefined) return /\.jar$/i.test(artifact?.name ?? "") ? ["java"] : [];
+  return program.startsWith("/") || !program.includes("/") ? [program] : [];
+}
+
+const secretsOf = ({ environment, files, vm }: Template): readonly string[] =>
+  [...Object.values(environment), ...files.map(({ content }) => content), vm?.userData ?? ""].flatMap((text) =>
+    [...text.matchAll(/\$\$\{|\$\{secrets:([^{}@#]+)/g)].flatMap(([, path]) => path ?? []),
+  );
