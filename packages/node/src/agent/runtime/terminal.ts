@@ -1,0 +1,79 @@
+/** A child process that holds a pseudo-terminal, and connects it to its own input and output. When it dies the terminal hangs up. */
+import { execFile, spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
+import { createRequire } from "node:module";
+import { quoted } from "@aether/core/text/shell-quote";
+import type { TerminalSize } from "./runtime.ts";
+
+interface Program extends TerminalSize {
+  readonly file: string;
+  readonly args: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+  readonly cwd: string;
+  /** For TERM. */
+  readonly name: string;
+}
+
+interface Holder {
+  readonly child: ChildProcessWithoutNullStreams;
+  readonly resize: (size: TerminalSize) => void;
+}
+
+export function spawnAtTerminal(program: Program): Holder {
+  const load = createRequire(import.meta.url);
+  try {
+    load("node-pty");
+  } catch {
+    return spawnWithScript(program);
+  }
+  return spawnWithNodePty(load.resolve("node-pty"), program);
+}
+
+/**
+ * node-pty opens terminals without close-on-exec. Inside the agent, every workload that starts meanwhile could type into the shell.
+ * It also queues input without a limit, and drops output that is unread 200 ms after the exit: hence the own writes, and SIGCHLD.
+ */
+const holderSource = `
+process.on("disconnect", () => process.exit(129));
+process.once("message", async ({ file, args, columns, ...options }) => {
+  let exited = false;
+  process.on("SIGCHLD", () => { exited = true; pty.resume(); });
+  const pty = require(process.argv[1]).spawn(file, args, { ...options, cols: columns });
+  pty.setEncoding("latin1");
+  pty.onData((data) => process.stdout.write(data, "latin1") || exited || pty.pause());
+  process.stdout.on("drain", () => pty.resume());
+  pty.onExit(({ exitCode, signal }) => process.stdout.write("", () => process.exit(signal ? 128 + signal : exitCode)));
+  process.on("message", (size) => { try { pty.resize(size.columns, size.rows); } catch {} });
+  for await (let bytes of process.stdin) {
+    while (bytes.length > 0) {
+      try { bytes = bytes.subarray(require("node:fs").writeSync(pty.fd, bytes)); }
+      catch { await require("node:timers/promises").setTimeout(10); }
+    }
+  }
+});`;
+
+function spawnWithNodePty(module: string, program: Program): Holder {
+  const child = spawn(process.execPath, ["-e", holderSource, module], {
+    env: {},
+    detached: true,
+    stdio: ["pipe", "pipe", "pipe", "ipc"],
+  });
+  child.once("spawn", () => child.send(program));
+  return { child: child as Holder["child"], resize: (size) => child.connected && child.send(size) };
+}
+
+/** util-linux's `script`. The terminal's path comes back on descriptor 3. */
+export function spawnWithScript({ file, args, env, cwd, name, columns, rows }: Program): Holder {
+  const line = `stty rows ${rows} cols ${columns}; tty >&3; exec ${[file, ...args].map((word) => quoted(word)).join(" ")} 3>&-`;
+  const child = spawn("script", ["-qefc", line, "/dev/null"], {
+    env: { ...env, TERM: name, SHELL: "/bin/sh" },
+    cwd,
+    detached: true,
+    stdio: ["pipe", "pipe", "pipe", "pipe"],
+  });
+  let device = new Promise<string>((resolve) => child.stdio[3]?.once("data", (path) => resolve(String(path).trim())));
+  const resize = (size: TerminalSize): void => {
+    const settings = ["rows", `${size.rows}`, "cols", `${size.columns}`];
+    device = device.then((path) => new Promise((resolve) => execFile("stty", ["-F", path, ...settings], () => resolve(path))));
+  };
+  return { child, resize };
+}
