@@ -1,0 +1,59 @@
+/** Runs a program of the host to its end: podman, ip, lvm, zfs. */
+import { execFile } from "node:child_process";
+
+/** The message ends with the program's last words. */
+export class ToolError extends Error {
+  /** Null: it did not start, or was killed. */
+  readonly exitCode: number | null;
+  constructor(message: string, exitCode: number | null) {
+    super(message);
+    this.exitCode = exitCode;
+  }
+}
+
+interface ToolOptions {
+  readonly input?: string;
+  readonly cwd?: string;
+  readonly signal?: AbortSignal;
+  readonly timeout?: number;
+}
+
+/** The agent's own, without its settings, with messages in English and with the administrator's programs. */
+export const toolEnvironment = (): Record<string, string> => ({
+  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(?:AETHER_|NOTIFY_SOCKET$)/.test(name))),
+  PATH: `${process.env["PATH"] ?? "/usr/bin:/bin"}:/usr/sbin:/sbin`,
+  LC_ALL: "C",
+});
+
+/** Resolves with its output, trimmed. */
+export function runTool(program: string, words: readonly string[], { input, ...options }: ToolOptions = {}): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const settings = { env: toolEnvironment(), timeout: 300_000, killSignal: "SIGKILL", ...options } as const;
+    const child = execFile(program, words, settings, (error, stdout, stderr) => {
+      if (error === null) return resolve(stdout.trim());
+      if (error.code === "ENOENT") return reject(new ToolError(`${program} is not installed`, null));
+      const why = error.killed ? "it took too long" : lastWords(stderr) || `it ended with ${error.code ?? error.signal}`;
+      reject(new ToolError(`${program} failed: ${why}`, typeof error.code === "number" ? error.code : null));
+    });
+    child.stdin?.on("error", () => {}).end(input);
+  });
+}
+
+/** The last line that begins with "Error:", else the end of the text. */
+export const lastWords = (text: string): string =>
+  ([...text.matchAll(/^Error: (.*)/gm)].at(-1)?.[1] ?? text).trim().replaceAll(/\s+/g, " ").slice(-320);
+
+/** For `catch`: a failure with such a message is none. */
+export const tolerate =
+  (message: RegExp) =>
+  (error: unknown): null => {
+    if (error instanceof ToolError && message.test(error.message)) return null;
+    throw error;
+  };
+
+/** For probes: why the attempt failed, or null. */
+export const obstacleOf = (attempt: Promise<unknown>): Promise<string | null> =>
+  attempt.then(
+    () => null,
+    (error: unknown) => (error as Error).message,
+  );

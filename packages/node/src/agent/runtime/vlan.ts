@@ -1,0 +1,55 @@
+/**
+ * A tenant's VLAN on this node: an 802.1Q sub-interface of the uplink (AETHER_UPLINK) in a bridge. Both stay until the next boot, so
+ * removing one workload cannot cut off another. Each step can be repeated, also side by side.
+ */
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { runTool, tolerate } from "./tool.ts";
+
+const ip = (...words: readonly string[]) => runTool("ip", words);
+
+/** Makes the VLAN's bridge and resolves with its name. Null: there is no VLAN, or this node has no uplink. */
+export async function tenantBridge(vlan: number | null): Promise<string | null> {
+  const uplink = process.env["AETHER_UPLINK"];
+  if (vlan === null || !uplink) return null;
+  const [bridge, tagged] = [`aether-br${vlan}`, `aether-vl${vlan}`];
+  const exists = tolerate(/File exists|already exists/);
+  try {
+    await ip("link", "set", "dev", uplink, "up");
+    await ip("link", "add", "link", uplink, "name", tagged, "type", "vlan", "id", String(vlan)).catch(exists);
+    await ip("link", "add", "name", bridge, "type", "bridge", "mcast_snooping", "0").catch(exists);
+    await bringUp(bridge);
+    await bringUp(tagged, "master", bridge);
+    return bridge;
+  } catch (cause) {
+    const remedy = "check AETHER_UPLINK, that the agent runs as root, and that the node does not use this VLAN itself";
+    throw new Error(`cannot set up VLAN ${vlan} on ${uplink}: ${(cause as Error).message}; ${remedy}`, { cause });
+  }
+}
+
+/** Makes the task's tap on its tenant's bridge and resolves with its name. Null as for {@link tenantBridge}. */
+export async function attachTap(task: { readonly id: string; readonly vlan: number | null }): Promise<string | null> {
+  const bridge = await tenantBridge(task.vlan);
+  if (bridge === null) return null;
+  const tap = tapName(task.id);
+  if (!isInterface(tap)) await ip("tuntap", "add", "dev", tap, "mode", "tap");
+  await bringUp(tap, "master", bridge);
+  return tap;
+}
+
+export async function removeTap({ id }: { readonly id: string }): Promise<void> {
+  if (isInterface(tapName(id))) await ip("link", "delete", "dev", tapName(id));
+}
+
+/** An interface's name has at most 15 characters. */
+const tapName = (id: string): string => `ae-${createHash("sha256").update(id).digest("hex").slice(0, 12)}`;
+
+const isInterface = (name: string): boolean => existsSync(`/proc/sys/net/ipv4/conf/${name}`);
+
+/** The node stays out of the VLAN: without IPv6 and an address, the reverse path filter drops what is sent to the node or through it. */
+async function bringUp(name: string, ...settings: readonly string[]): Promise<void> {
+  await writeFile(`/proc/sys/net/ipv4/conf/${name}/rp_filter`, "1");
+  if (existsSync("/proc/sys/net/ipv6")) await writeFile(`/proc/sys/net/ipv6/conf/${name}/disable_ipv6`, "1");
+  await ip("link", "set", "dev", name, ...settings, "up");
+}
