@@ -1,0 +1,168 @@
+/** Runs one program of the host for a task, under a shim that outlives the agent. All state is in the task's folder. */
+import { spawn } from "node:child_process";
+import { hash } from "node:crypto";
+import { existsSync, lstatSync, mkdirSync, renameSync, rmSync, statfsSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { constants } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Exit } from "@aether/core/placement/report";
+import { textIn } from "../telemetry/reading.ts";
+import { confine, killAll, pidsIn, removeCgroup, sawOom, type Confinement, type Limits } from "./cgroups.ts";
+import { bootId, isAlive, parseProcess, processOf, signalGroup, type ProcessId } from "./processes.ts";
+import type { Observation, Task } from "./runtime.ts";
+import { shimScript, startScript, systemPath, type Program } from "./shim.ts";
+
+type Place = Pick<Task, "id" | "folder">;
+
+/** launch.json. */
+interface Launch extends Confinement {
+  readonly boot: string;
+  readonly shim: ProcessId | null;
+}
+
+const lookMs = { running: 500, ending: 10 };
+/** How long the shim may take to write the last output. */
+const flushMs = 1_000;
+const tmpfsMagic = 0x01_02_19_94;
+
+export class Launcher {
+  readonly #dataDir: string;
+  readonly #watches = new Map<string, { readonly exited: Promise<Exit>; readonly look: () => void }>();
+
+  constructor(dataDir: string) {
+    this.#dataDir = dataDir;
+  }
+
+  /** Does nothing while the task runs. A program that is not found exits with 127. */
+  async start(task: Place, program: Program & { readonly limits: Limits | null }): Promise<void> {
+    if ((await this.observe(task)).state === "running") return;
+    const { id, folder } = task;
+    launchOf(task).cgroups.forEach(removeCgroup);
+    for (const file of ["pid", "exit", "stopping"]) rmSync(join(folder, file), { force: true });
+    // The shim overwrites this, which works on a full disk too.
+    writeFileSync(join(folder, "exit.new"), "\n");
+    const confinement = confine(this.#dataDir, id, program.limits);
+    const args = ["-c", shimScript, `aether-shim ${id}`, confinement.cgroups[0] ?? "", confinement.shimCgroup];
+    const env = { PATH: `${systemPath}:${process.env["PATH"] ?? "/bin"}` };
+    const child = spawn("/bin/sh", args, { cwd: folder, env, detached: true, stdio: ["pipe", "ignore", "pipe"] });
+    const answer = new Promise<string>((resolve) => {
+      child.on("error", ({ message }) => resolve(message));
+      child.stderr.once("data", (line: Buffer) => resolve(line.toString().trim()));
+      child.stderr.once("close", () => resolve("its shim has ended; check that sh, setsid and dd are installed"));
+    });
+    child.once("exit", () => this.#watches.get(folder)?.look()).unref();
+    child.stdin.on("error", () => undefined);
+    try {
+      const shim = processOf(child.pid ?? 0);
+      const launch: Launch = { ...confinement, boot: bootId(), shim: shim && { pid: shim.pid, start: shim.start } };
+      writeFileSync(join(folder, "launch.new"), JSON.stringify(launch));
+      renameSync(join(folder, "launch.new"), join(folder, "launch.json"));
+      child.stdin.end(startScript(program, folder, confinement.cgroups));
+      if ((await answer) !== "started") throw new Error(`cannot start ${program.command[0]}: ${await answer}`);
+    } finally {
+      child.stdin.destroy();
+      child.stderr.destroy();
+    }
+  }
+
+  async observe(task: Place): Promise<Observation> {
+    const launch = launchOf(task);
+    // An agent that was killed may have left a shim that is about to start the program, or to give up.
+    while (isAlive(launch.shim) && leaderOf(task) === null) await sleep(lookMs.ending);
+    if (leaderOf(task) === null) return { state: "absent" };
+    if (runs(task, launch)) return { state: "running", exited: this.#watch(task, launch), unenforced: launch.unenforced };
+    const watch = this.#watches.get(task.folder);
+    watch?.look();
+    return { state: "exited", exit: await (watch?.exited ?? sweep(task, launch)) };
+  }
+
+  /** Signals the program's process group; with null the caller has asked it to end. A second call can shorten the grace. */
+  async stop(task: Place, signal: NodeJS.Signals | null, graceMs: number): Promise<void> {
+    const killAt = performance.now() + graceMs;
+    const seen = await this.observe(task);
+    if (seen.state !== "running") return;
+    const [{ cgroups }, leader, marker] = [launchOf(task), leaderOf(task), join(task.folder, "stopping")];
+    await writeFile(marker, "").catch(() => undefined);
+    if (signal !== null) signalGroup(leader, signal);
+    for (let pauseMs = lookMs.ending; ; pauseMs = Math.min(100, 2 * pauseMs)) {
+      if ((await Promise.race([seen.exited, sleep(pauseMs, null)])) !== null) return;
+      this.#watches.get(task.folder)?.look();
+      if (performance.now() < killAt) continue;
+      signalGroup(leader, "SIGKILL");
+      cgroups.forEach(killAll);
+      rmSync(marker, { force: true });
+    }
+  }
+
+  /** Kills what still runs, and frees the cgroups and the run folder. Log and exit code stay. */
+  async remove(task: Place): Promise<void> {
+    await this.stop(task, "SIGKILL", 0);
+    launchOf(task).cgroups.forEach(removeCgroup);
+    rmSync(runPath(task), { recursive: true, force: true });
+  }
+
+  /** A short private path in memory, for sockets and secrets. The call makes the folder. */
+  runFolder(task: Place): string {
+    const path = runPath(task);
+    mkdirSync(path, { recursive: true, mode: 0o700 });
+    const found = lstatSync(path);
+    if (found.isDirectory() && found.uid === process.getuid?.()) return path;
+    throw new Error(`${path} belongs to another user; remove it`);
+  }
+
+  /** The task's cgroups, that of version 2 first, and the pid of its program while that runs. */
+  locate(task: Place): { readonly cgroups: readonly string[]; readonly pid: number | undefined } {
+    const [{ cgroups, shim }, leader] = [launchOf(task), leaderOf(task)];
+    return { cgroups, pid: shim !== null && isAlive(leader) ? leader?.pid : undefined };
+  }
+
+  #watch(task: Place, launch: Launch): Promise<Exit> {
+    const known = this.#watches.get(task.folder);
+    if (known !== undefined) return known.exited;
+    const [ended, leader] = [Promise.withResolvers<void>(), leaderOf(task)];
+    const look = (): void => {
+      if (isAlive(leader) || runs(task, launch)) return;
+      clearInterval(timer);
+      // The shim does this too, unless it was killed.
+      signalGroup(leader, "SIGKILL");
+      ended.resolve();
+    };
+    const timer = setInterval(look, lookMs.running).unref();
+    const exited = ended.promise.then(() => sweep(task, launch)).finally(() => this.#watches.delete(task.folder));
+    this.#watches.set(task.folder, { exited, look });
+    return exited;
+  }
+}
+
+/** One of an earlier boot names no process and no cgroup. */
+function launchOf({ folder }: Place): Launch {
+  const [boot, text] = [bootId(), textIn(join(folder, "launch.json"))];
+  return text.includes(`"boot":"${boot}"`)
+    ? (JSON.parse(text) as Launch)
+    : { boot, shim: null, cgroups: [], shimCgroup: "", unenforced: [] };
+}
+
+const leaderOf = ({ folder }: Place): ProcessId | null => parseProcess(textIn(join(folder, "pid")));
+
+const runs = (task: Place, { shim }: Launch): boolean =>
+  shim !== null && (isAlive(leaderOf(task)) || (isAlive(shim) && !existsSync(join(task.folder, "exit"))));
+
+/** Ends what the program has left behind. A shell gives 128 + N for signal N, and cannot tell that from such an exit code. */
+async function sweep({ folder }: Place, { cgroups, shim }: Launch): Promise<Exit> {
+  while (cgroups.some((cgroup) => pidsIn(cgroup).length > 0)) {
+    cgroups.forEach(killAll);
+    await sleep(lookMs.ending);
+  }
+  for (let waitedMs = 0; waitedMs < flushMs && isAlive(shim); waitedMs += lookMs.ending) await sleep(lookMs.ending);
+  if (isAlive(shim)) signalGroup(shim, "SIGKILL");
+  const text = textIn(join(folder, "exit"));
+  const code = /^\d+\n$/.test(text) && Number(text) <= 255 ? Number(text) : null;
+  const [signal = null] = Object.entries(constants.signals).find(([, number]) => 128 + number === code) ?? [];
+  return { code, signal, oom: code !== 0 && cgroups.some(sawOom) };
+}
+
+function runPath({ folder }: Place): string {
+  const hasRun = process.getuid?.() === 0 && existsSync("/run") && statfsSync("/run").type === tmpfsMagic;
+  return join(hasRun ? "/run" : "/dev/shm", `aether-${hash("sha256", folder).slice(0, 16)}`);
+}

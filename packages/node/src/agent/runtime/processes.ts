@@ -1,0 +1,51 @@
+/** Processes as proc_pid_stat(5) describes them. */
+import { textIn } from "../telemetry/reading.ts";
+
+/** Within one boot no two processes share both. */
+export interface ProcessId {
+  readonly pid: number;
+  readonly start: number;
+}
+
+export interface ProcessStat extends ProcessId {
+  readonly isZombie: boolean;
+  readonly parent: number;
+  readonly session: number;
+  /** CPU time in hundredths of a second, with that of the children that it has waited for. */
+  readonly ticks: number;
+}
+
+export function parseProcess(stat: string): ProcessStat | null {
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  const field = (place: number): number => Number(fields[place - 3]);
+  if (fields.length < 21) return null;
+  return {
+    pid: Number.parseInt(stat, 10),
+    start: field(22),
+    isZombie: fields[0] === "Z" && field(20) <= 1,
+    parent: field(4),
+    session: field(6),
+    ticks: field(14) + field(15) + field(16) + field(17),
+  };
+}
+
+export const processOf = (pid: number): ProcessStat | null => parseProcess(textIn(`/proc/${pid}/stat`));
+export const bootId = (): string => textIn("/proc/sys/kernel/random/boot_id").trim();
+
+export function isAlive(id: ProcessId | null): boolean {
+  const now = id && processOf(id.pid);
+  return now !== null && now.start === id?.start && !now.isZombie;
+}
+
+/** The kernel gives no new process the number of a group that has members. So another process with that number means that the group is gone. */
+export function signalGroup(leader: ProcessId | null, signal: NodeJS.Signals): void {
+  if (leader !== null && (processOf(leader.pid) ?? leader).start === leader.start) sendSignal(-leader.pid, signal);
+}
+
+export function sendSignal(target: number, signal: NodeJS.Signals): void {
+  try {
+    if (Math.abs(target) > 1) process.kill(target, signal);
+  } catch {
+    // It has ended, or is another user's by now. Callers look at what still runs.
+  }
+}

@@ -1,0 +1,64 @@
+/** The shell scripts between the agent and a workload. Their files are described in docs/internals/runtimes.md. */
+import { quoted } from "@aether/core/text/shell-quote";
+
+export const logName = "output.log";
+export const logBytesMax = 8 * 1024 * 1024;
+export const systemPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+/**
+ * Runs in the task's folder, with the workload's cgroup as $1 and its own as $2; both may be empty.
+ * The workload is in the foreground, because `&` would make it ignore SIGINT. dd copies without buffering, and a full disk only loses lines.
+ */
+export const shimScript = `exec 3>&2 2>/dev/null
+[ -z "$2" ] || echo 0 >"$2/cgroup.procs"
+trap : TERM HUP
+{
+  trap : TERM HUP
+  setsid sh -s
+  code=$?
+  if read -r pid rest <pid; then
+    while [ -e stopping ] && kill -0 "-$pid"; do sleep 0.05; done
+    kill -9 "-$pid"
+    [ -z "$1" ] || echo 1 >"$1/cgroup.kill"
+    echo $code 1<>exit.new && mv exit.new exit
+  fi
+} | {
+  trap '' TERM HUP
+  while copied=$(dd bs=8192 count=256 2>&1 >>${logName}) || copied=$(dd bs=8192 count=16 2>&1 >/dev/null); do
+    case $copied in 0+0*) break ;; esac
+    [ "$(wc -c <${logName})" -ge ${logBytesMax} ] && mv ${logName} ${logName}.1
+  done
+}`;
+
+export interface Program {
+  readonly command: readonly string[];
+  readonly environment: Readonly<Record<string, string>>;
+  readonly cwd: string;
+}
+
+/**
+ * What the shim reads from its standard input, so the environment reaches neither the shim nor a command line. The braces keep half a
+ * script from running. It answers with one line: "started", or why not.
+ */
+export function startScript({ command, environment, cwd }: Program, folder: string, cgroups: readonly string[]): string {
+  const variables = Object.entries(environment).map(([name, value]) => {
+    if (!/^[A-Za-z_]\w*$/.test(name)) throw new Error(`${name} cannot name a variable; use letters, digits and _`);
+    if (value.includes("\0")) throw new Error(`the variable ${name} holds a zero byte; pass it as a file`);
+    return `export ${name}=${quoted(value)} 2>/dev/null`;
+  });
+  return `{
+set -e
+exec 2>&3 3>&-
+${cgroups.map((cgroup) => `echo 0 >${quoted(`${cgroup}/cgroup.procs`)}`).join("\n")}
+echo 500 2>/dev/null >/proc/self/oom_score_adj || :
+cd ${quoted(cwd)}
+read -r stat </proc/self/stat
+echo "$stat" >${quoted(`${folder}/pid`)}
+unset OLDPWD
+umask 022
+${variables.join("\n")}
+trap '' PIPE; echo started >&2 || :; trap - PIPE
+exec ${command.map(quoted).join(" ")} </dev/null 2>&1
+}
+`;
+}
