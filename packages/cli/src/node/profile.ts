@@ -1,5 +1,6 @@
 /** An agent's class, pool, labels and limits, as people type and read them. */
 import type { Profile } from "@aether/core/agent-token/profile";
+import { parseBytes, parseCpuMillis } from "@aether/core/text/parse-amount";
 import type { Invocation } from "../shell/command.ts";
 import { usage } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
@@ -25,17 +26,6 @@ function parseLabel(word: string): readonly [string, string] {
   const at = word.indexOf("=");
   if (at < 1) throw usage(`${JSON.stringify(word)} is not a label`, "write KEY=VALUE, for example rack=r7");
   return [word.slice(0, at), word.slice(at + 1)];
-}
-
-function parseCpuMillis(text: string): number {
-  const [, number, milli] = /^(\d+(?:\.\d+)?)(m?)$/.exec(text) ?? [];
-  return Number(number) * (milli === "m" ? 1 : 1_000);
-}
-
-/** G and GB are powers of 1000, Gi and GiB of 1024. A bare number is NaN: nobody means 16 bytes by "16". */
-function parseBytes(text: string): number {
-  const [, number, prefix = "b", binary] = /^(\d+(?:\.\d+)?) ?(?:([kmgtp])(i)?b?|b)$/.exec(text.toLowerCase()) ?? [];
-  return Number(number) * (binary === undefined ? 1_000 : 1_024) ** "bkmgtp".indexOf(prefix);
 }
 
 export function bytesText(bytes: number): string {

@@ -1,5 +1,8 @@
 /** The rules of a spec that span fields. The leader checks them, whatever client sent the spec. */
-import { specBytesMax, type WorkloadSpec } from "./spec.ts";
+import { parseSecretReference } from "../config/references.ts";
+import { portKey } from "./needs.ts";
+import { nextDueTime } from "./schedule.ts";
+import { specBytesMax, type Template, type WorkloadSpec } from "./spec.ts";
 
 export interface SpecFault {
   /** The field of the stored spec. */
@@ -7,10 +10,167 @@ export interface SpecFault {
   readonly message: string;
   readonly hint: string;
 }
+type Faults = Iterable<SpecFault>;
+
+/** A node that loses its lease has 10 s to end its singletons. */
+const singletonGraceMsMax = 8_000;
 
 export const jsonBytes = (value: unknown): number => new TextEncoder().encode(JSON.stringify(value)).length;
 
 export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
-  const message = `the spec has more than ${specBytesMax / 1024} KiB`;
-  return jsonBytes(spec) > specBytesMax ? [{ path: [], message, hint: "move large files into an artifact" }] : [];
+  if (jsonBytes(spec) > specBytesMax)
+    return [fault([], `the spec has more than ${specBytesMax / 1024} KiB`, "move large files into an artifact")];
+  const rules = [kindFaults, machineFaults, portFaults, pathFaults, textFaults, healthFaults, timeFaults];
+  const ofTemplate = rules.flatMap((rule) => [...rule(spec.template)]);
+  return [...typeFaults(spec), ...ofTemplate.map(({ path, message, hint }) => fault(["template", ...path], message, hint))];
+}
+
+const fault = (path: SpecFault["path"], message: string, hint: string): SpecFault => ({ path, message, hint });
+
+function* typeFaults({ type, schedule, template }: WorkloadSpec): Faults {
+  if (type === "job" && template.restart.when === "always")
+    yield fault(["template", "restart", "when"], "a job that always restarts never ends", 'write "on-failure" or "never"');
+  if (schedule === undefined) return;
+  if (type !== "job") yield fault(["schedule"], `a ${type} has no schedule`, 'write type = "job"');
+  if (nextDueTime({ cron: "* * * * *", timeZone: schedule.timeZone }, 0) === null)
+    yield fault(["schedule", "timeZone"], "the time zone is not known", 'write an IANA name, such as "Europe/Berlin"');
+  if (nextDueTime({ cron: schedule.cron, timeZone: "UTC" }, 0) === null) {
+    const hint = 'write minute, hour, day, month and weekday, such as "30 2 * * *"';
+    yield fault(["schedule"], "the schedule is no cron expression, or never comes due", hint);
+  }
+}
+
+function* kindFaults({ kind, command, artifact, image, mounts, vm }: Template): Faults {
+  if (kind === "process") {
+    if (command.length === 0 && artifact === undefined)
+      yield fault(["command"], "a process needs a command or an artifact", 'for example: command = ["sleep", "60"]');
+    if (image !== undefined) yield fault(["image"], "a process has no image", 'write kind = "container" or "vm"');
+    if (mounts.length > 0) yield fault(["mounts"], "a process sees the node's folders without mounts", "leave them out");
+  } else {
+    if (image === undefined) yield fault(["image"], `a ${kind} needs an image`, 'for example: image = "./FILE"');
+    if (artifact !== undefined) yield fault(["artifact"], "only a process has an artifact", "put the file into the image");
+  }
+  if (command[0] === "") yield fault(["command"], "the command's first word is empty", "name a program");
+  if (kind !== "vm" && vm !== undefined) yield fault(["vm"], `a ${kind} has no settings of a machine`, 'write kind = "vm"');
+  if (kind === "vm" && vm === undefined) yield fault(["vm"], "a vm needs an engine", "name qemu or firecracker");
+  if (image !== undefined && "reference" in image) {
+    if (kind === "vm") yield fault(["image"], "a vm's image cannot come from a registry", "upload it as an artifact");
+    else if (!/^[A-Za-z0-9[][\w.:[\]/-]*@sha256:[0-9a-f]{64}$/.test(image.reference))
+      yield fault(["image"], "the image is not pinned to a digest", "write HOST/REPOSITORY@sha256:DIGEST");
+  }
+  for (const [key, file] of Object.entries({ artifact, image, kernel: vm?.kernel, initrd: vm?.initrd })) {
+    if (file !== undefined && "name" in file && !isPlainPart(file.name))
+      yield fault(key === "artifact" || key === "image" ? [key] : ["vm", key], `the ${key}'s name is no file name`, "rename it");
+  }
+}
+
+function* machineFaults({ vm, mounts }: Template): Faults {
+  if (vm === undefined) return;
+  const direct = {
+    firecracker: vm.engine === "firecracker",
+    microvm: vm.machine === "microvm",
+    "an initrd": vm.initrd !== undefined,
+    "a kernel command line": vm.kernelArgs !== undefined,
+  };
+  const [cause] = Object.entries(direct).find(([, applies]) => applies) ?? [];
+  if (vm.kernel === undefined && cause !== undefined)
+    yield fault(["vm", "kernel"], `${cause} needs a kernel`, 'for example: kernel = "./vmlinux"');
+  if (direct.firecracker && mounts.length > 0)
+    yield fault(["mounts"], "firecracker cannot share folders", 'write engine = "qemu"');
+}
+
+function* portFaults({ kind, ports }: Template): Faults {
+  const fixed = ports.map(({ host, protocol }) => (host === undefined ? undefined : portKey(host, protocol)));
+  for (const [at, { name, to }] of ports.entries()) {
+    if (ports.findIndex((port) => port.name === name) < at)
+      yield fault(["ports", at, "name"], `two ports have the name ${name}`, "give each its own name");
+    if (fixed[at] !== undefined && fixed.indexOf(fixed[at]) < at)
+      yield fault(["ports", at, "host"], `port ${fixed[at]} is asked for twice`, "leave host out, and the node picks one");
+    if (kind === "process" && to !== undefined)
+      yield fault(["ports", at, "to"], "a process listens on the node's port itself", `write host = ${to}, or listen on $PORT`);
+  }
+}
+
+const isPlainPart = (part: string): boolean => /^(?!\.\.?$)[^/\p{Cc}]+$/u.test(part);
+const isRelative = (path: string): boolean => path.split("/").every(isPlainPart);
+const isAbsolute = (path: string): boolean => path.startsWith("/") && isRelative(path.slice(1));
+
+function* pathFaults({ kind, artifact, files, volumes, mounts }: Template): Faults {
+  const taken = artifact === undefined ? [] : [artifact.name];
+  const [isSafe, hint] =
+    kind === "process"
+      ? [isRelative, 'write a path inside the working folder, without "..", such as "data/app"']
+      : [isAbsolute, 'write an absolute path without "..", such as "/srv/app"'];
+  for (const [list, items] of Object.entries({ files, volumes, mounts })) {
+    for (const [at, { path }] of items.entries()) {
+      const isRootDisk = kind === "vm" && list === "volumes" && path === "/";
+      const nests = (other: string): boolean => path.startsWith(`${other}/`) || other.startsWith(`${path}/`);
+      // Mount points may nest. A process's files and links cannot.
+      const clash = taken.find((other) => other === path || ((kind === "process" || list === "files") && nests(other)));
+      if (!isRootDisk && !isSafe(path))
+        yield fault([list, at, "path"], `a ${kind} cannot have the path ${JSON.stringify(path)}`, hint);
+      else if (clash === undefined) taken.push(path);
+      else yield fault([list, at, "path"], `the path collides with ${JSON.stringify(clash)}`, "give each its own path");
+    }
+  }
+  for (const [at, { source }] of mounts.entries()) {
+    if (source !== "/" && !isAbsolute(source))
+      yield fault(["mounts", at, "source"], "the source is no absolute path", 'name a folder of the node, without ".."');
+  }
+  for (const [at, { name }] of volumes.entries()) {
+    if (volumes.findIndex((volume) => volume.name === name) < at)
+      yield fault(["volumes", at, "name"], `two volumes have the name ${name}`, "give each its own name");
+  }
+}
+
+function* textFaults({ command, environment, files, health, vm }: Template): Faults {
+  yield* zeroFaults(["command"], command.join(""));
+  yield* zeroFaults(["health", "command"], health?.command?.join(""));
+  yield* zeroFaults(["vm", "kernelArgs"], vm?.kernelArgs);
+  yield* secretFaults(["vm", "userData"], vm?.userData);
+  for (const [at, { content }] of files.entries()) yield* secretFaults(["files", at, "content"], content);
+  for (const [name, value] of Object.entries(environment)) {
+    const path = ["environment", name];
+    if (!/^(?!__proto__$)[A-Za-z_]\w{0,254}$/.test(name))
+      yield fault(path, "this is no name of a variable", "write letters, digits and _, no digit first");
+    yield* zeroFaults(path, value);
+    yield* secretFaults(path, value);
+  }
+}
+
+const zeroFaults = (path: SpecFault["path"], text = ""): Faults =>
+  text.includes("\0") ? [fault(path, "a program cannot be given a NUL character", "leave it out")] : [];
+
+function secretFaults(path: SpecFault["path"], text = ""): Faults {
+  const isMalformed = [...text.matchAll(/\$\$\{|\$\{secrets:([^{}]*)(\}?)/g)].some(
+    ([, inner, end]) => inner !== undefined && (end === "" || parseSecretReference(inner) === null),
+  );
+  return isMalformed ? [fault(path, "a reference to a secret is malformed", "for example: ${secrets:db/password}")] : [];
+}
+
+function* healthFaults({ health, ports }: Template): Faults {
+  if (health === undefined) return;
+  const { type, command, port, path } = health;
+  const unused = { exec: { port, path }, tcp: { command, path }, http: { command } }[type];
+  for (const [key, value] of Object.entries(unused))
+    if (value !== undefined) yield fault(["health", key], `a check of type ${type} has no ${key}`, "leave it out");
+  if (path !== undefined && !/^\/[!-~]*$/.test(path))
+    yield fault(["health", "path"], "this is no path of a URL", 'begin with "/", and percent-encode spaces and other letters');
+  if (type === "exec") {
+    if ((command?.[0] ?? "") === "") yield fault(["health", "command"], "an exec check needs a command", "name a program");
+    return;
+  }
+  const names = ports.filter(({ protocol }) => protocol !== "udp").map(({ name }) => name);
+  const hint = names.length === 0 ? "add one to [[ports]]" : `write one of ${names.join(", ")}`;
+  if (!names.includes(port ?? ports[0]?.name ?? ""))
+    yield fault(["health", "port"], "the check names no TCP port of the workload", hint);
+}
+
+function* timeFaults({ singleton, stop, restart }: Template): Faults {
+  if (singleton && stop.graceMs > singletonGraceMsMax) {
+    const message = "a singleton must have stopped before its node's lease counts as over";
+    yield fault(["stop", "graceMs"], message, `write a grace of at most ${singletonGraceMsMax / 1_000}s`);
+  }
+  if (restart.delayMs > restart.delayMaxMs)
+    yield fault(["restart", "delayMaxMs"], "the longest delay is shorter than the first", "raise it");
 }

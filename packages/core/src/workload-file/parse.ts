@@ -1,0 +1,125 @@
+/** Reads a workload file (docs/workload-toml.md). Pure. All errors are reported at once, each with its place and a remedy. */
+import * as Schema from "effect/Schema";
+import type { ConfigError } from "../config/cluster-file.ts";
+import { KeyTooLarge, scanPositions, type Path } from "../config/positions.ts";
+import { parseTomlText } from "../config/toml-text.ts";
+import { specFaults } from "../workload-spec/rules.ts";
+import { Name } from "../workload-spec/spec.ts";
+import { Reader, type Surroundings } from "./reader.ts";
+import type { WorkloadFile } from "./schema.ts";
+import { kindOf, machineKeyIn, toSpec, type Pinned } from "./to-spec.ts";
+
+/** Something that the file names, and that has to be pinned to a digest for `toSpec`. */
+export interface Source {
+  readonly key: keyof Pinned;
+  readonly from: "file" | "artifact" | "registry";
+  readonly text: string;
+}
+
+export interface ParsedWorkload {
+  readonly name: string;
+  readonly file: WorkloadFile;
+  readonly sources: readonly Source[];
+}
+type Parsed = { readonly ok: ParsedWorkload } | { readonly errors: readonly ConfigError[] };
+
+const errorsMax = 100;
+
+/** `defaultName` counts when the file names none. An error's `expected` is its remedy. */
+export function parseWorkloadFile(text: string, around: Surroundings, defaultName = ""): Parsed {
+  const parsed = parseTomlText(text);
+  if ("fault" in parsed) {
+    const expected = parsed.fault.expected.startsWith("TOML") ? 'TOML, for example: name = "web"' : parsed.fault.expected;
+    return { errors: [{ ...parsed.fault, key: "", expected: `expected: ${expected}` }] };
+  }
+  try {
+    const positions = scanPositions(parsed.text);
+    const reader = new Reader(around);
+    const file = reader.read(parsed.tree);
+    const workload = { name: file.name ?? defaultName, file, sources: sourcesOf(file, around) };
+    checkFile(workload, around, reader);
+    checkSpec(workload, reader);
+    if (reader.faults.length === 0) return { ok: workload };
+    const errors = reader.faults.map(({ path, message, hint }) => ({
+      ...positions.of(path),
+      key: path.join("."),
+      message,
+      expected: hint,
+    }));
+    return { errors: errors.toSorted((a, b) => a.line - b.line || a.column - b.column).slice(0, errorsMax) };
+  } catch (error) {
+    if (!(error instanceof KeyTooLarge)) throw error;
+    return { errors: [{ ...error.position, key: "", message: error.message, expected: "shorten it" }] };
+  }
+}
+
+function sourcesOf(file: WorkloadFile, { isFile }: Surroundings): readonly Source[] {
+  return (["artifact", "image", "kernel", "initrd"] as const).flatMap((key): Source[] => {
+    const text = file[key];
+    if (text === undefined) return [];
+    if (/^[./~]/.test(text) || isFile(text)) return [{ key, text, from: "file" }];
+    if (!text.includes("/")) return [{ key, text, from: "artifact" }];
+    const isTag = key === "image" && kindOf(file) !== "vm" && !/\.(?:tar|tgz|gz)$/.test(text);
+    return [{ key, text, from: isTag ? "registry" : "file" }];
+  });
+}
+
+/** What the stored spec no longer shows. */
+function checkFile({ name, file, sources }: ParsedWorkload, around: Surroundings, reader: Reader): void {
+  const lacks = (value: unknown, ...path: Path): boolean => value === undefined && !reader.isBroken(path);
+  if (lacks(file.name, "name") && !Schema.is(Name)(name)) reader.fault(["name"], "name is missing", 'for example: name = "web"');
+  if (file.type === "daemon" && file.replicas !== undefined)
+    reader.fault(["replicas"], "a daemon has one instance on each matching node", "leave replicas out");
+  if (file.time_zone !== undefined && lacks(file.schedule, "schedule"))
+    reader.fault(["time_zone"], "there is no schedule", "for the program's own time zone, set TZ in [environment]");
+  if (kindOf(file) === "container" && lacks(file.kind, "kind") && /\.(?:qcow2|img|raw|ext4)$/i.test(file.image ?? ""))
+    reader.fault(["image"], "this looks like a machine's disk", 'add kind = "vm"');
+  for (const [at, { content, source }] of (file.files ?? []).entries()) {
+    if (lacks(content, "files", at, "content") && lacks(source, "files", at, "source"))
+      reader.fault(["files", at, "content"], "the file has no content", 'write content = "TEXT", or source = "./FILE"');
+  }
+  for (const { key, from, text } of sources) {
+    if (from === "file" && !around.isFile(text))
+      reader.fault([key], `there is no file ${text}`, "write its path relative to the workload file");
+  }
+  for (const [key, words = []] of Object.entries({ command: file.command, "health.command": file.health?.command })) {
+    const word = words.find((each, at) => needsShell.test(each) && !/^-\w*[ce]$/.test(words[at - 1] ?? ""));
+    if (word !== undefined)
+      reader.fault(
+        key.split("."),
+        `no shell expands ${word} in a list`,
+        'write the command as one text, such as "exec server --port $PORT"',
+      );
+  }
+}
+
+/** An argument such as "--port=$PORT", as opposed to a script. */
+const needsShell = /^[\w=:/.-]{0,200}\$[{(]?(?:PORT\b|AETHER_)\S*$/;
+
+/** The leader's rules, on a spec with stand-ins for the digests. */
+function checkSpec({ file, sources }: ParsedWorkload, reader: Reader): void {
+  const pinned = Object.fromEntries(sources.map(({ key }) => [key, { digest: `sha256:${"0".repeat(64)}`, name: `the ${key}` }]));
+  const isLost = (key: keyof WorkloadFile): boolean => file[key] === undefined && reader.isBroken([key]);
+  const isKindInDoubt = (["kind", "image", "artifact", "engine"] as const).some(isLost);
+  for (const { path, message, hint } of specFaults(toSpec(file, pinned))) {
+    const place = placeOf(path, file);
+    const follows =
+      (isKindInDoubt && /\ba (?:process|container|vm)\b/.test(message)) || (place.at(-1) === "port" && isLost("ports"));
+    if (!follows && !reader.isBroken(place)) reader.faults.push({ path: place, message, hint });
+  }
+}
+
+/** Fields of the stored spec that the file calls otherwise. */
+const keysOfFields: Readonly<Record<string, Path>> = {
+  "schedule.timeZone": ["time_zone"],
+  "stop.graceMs": ["stop", "grace"],
+  "restart.delayMaxMs": ["restart", "max_delay"],
+  "vm.kernel": ["kernel"],
+  "vm.kernelArgs": ["kernel_args"],
+  "vm.userData": ["cloud_init", "user_data"],
+};
+
+function placeOf(field: Path, file: WorkloadFile): Path {
+  const path = field[0] === "template" ? field.slice(1) : field;
+  return keysOfFields[path.join(".")] ?? (path[0] === "vm" ? [machineKeyIn(file) ?? "kind"] : path);
+}

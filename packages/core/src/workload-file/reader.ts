@@ -1,0 +1,141 @@
+/** Decodes a parsed workload file key by key, so that one wrong key hides no other. */
+import * as Option from "effect/Option";
+import * as Schema from "effect/Schema";
+import type { Path } from "../config/positions.ts";
+import type { ReferenceSources } from "../config/references.ts";
+import { nearest } from "../kernel/nearest.ts";
+import type { SpecFault } from "../workload-spec/rules.ts";
+import { interpolate } from "./interpolate.ts";
+import { headerOf, sectionsByName, topKeys, type Key, type Keys, type Section, type WorkloadFile } from "./schema.ts";
+
+/** The computer on which the file is read. Paths are as the file has them. */
+export interface Surroundings {
+  readonly env: ReferenceSources["env"];
+  readonly isFile: (path: string) => boolean;
+  /** The text, or why it cannot be read. */
+  readonly readText: (path: string) => string | { readonly cause: string };
+}
+
+type Table = Record<string, unknown>;
+const isTable = (value: unknown): value is Table =>
+  typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Date);
+
+/** What other schedulers call our keys. */
+const synonyms = new Map(
+  Object.entries({
+    env: "environment",
+    cmd: "command",
+    args: "command",
+    count: "replicas",
+    cron: "schedule",
+    healthcheck: "health",
+    ram: "memory",
+  }),
+);
+
+export class Reader {
+  /** With paths of the file. */
+  readonly faults: SpecFault[] = [];
+  /** Keys that are wrong or misspelt. What follows from their absence is not worth telling. */
+  readonly #broken = new Set<string>();
+  readonly #around: Surroundings;
+
+  constructor(around: Surroundings) {
+    this.#around = around;
+  }
+
+  read(tree: Table): WorkloadFile {
+    return this.#table(tree, topKeys, []);
+  }
+
+  isBroken(path: Path): boolean {
+    return path.some((_, at) => this.#broken.has(path.slice(0, at + 1).join(".")));
+  }
+
+  fault(path: Path, message: string, hint: string): undefined {
+    this.faults.push({ path, message, hint });
+    this.#broken.add(path.join("."));
+  }
+
+  #table(written: Table, keys: Keys, path: Path): Table {
+    const table: Table = {};
+    for (const [name, value] of Object.entries(written)) {
+      const key = Object.hasOwn(keys, name) ? keys[name] : undefined;
+      const section = path.length === 0 ? sectionsByName.get(name) : undefined;
+      const decoded = key
+        ? this.#value(value, key, [...path, name])
+        : section
+          ? this.#section(value, section, name)
+          : this.#unknown(name, keys, path);
+      if (decoded !== undefined) table[name] = decoded;
+    }
+    for (const [name, key] of Object.entries(keys)) {
+      if (key.secret === true && typeof table["source"] === "string") {
+        if (name in table) this.fault([...path, "source"], `${name} is given as well`, "write only one of the two");
+        else table[name] = this.#included(table["source"], key, [...path, "source"]);
+      }
+      if (key.otherwise === null && !(name in table) && !this.isBroken([...path, name]))
+        this.fault([...path, name], `${name} is missing`, `for example: ${name} = ${key.example}`);
+    }
+    return table;
+  }
+
+  #section(written: unknown, { keys, entriesMax }: Section, name: string): unknown {
+    if (entriesMax === undefined && isTable(written)) return this.#table(written, keys, [name]);
+    if (entriesMax === undefined || !Array.isArray(written) || !written.every(isTable)) {
+      const hint = `write ${headerOf(name)} on a line, and its keys below: ${Object.keys(keys).join(", ")}`;
+      return this.fault([name], `${name} must be ${entriesMax === undefined ? "a table" : "a list of tables"}`, hint);
+    }
+    if (written.length > entriesMax)
+      return this.fault([name, entriesMax], `there are ${written.length} ${name}`, `write at most ${entriesMax}`);
+    return written.map((entry, at) => this.#table(entry, keys, [name, at]));
+  }
+
+  #value(written: unknown, key: Key, path: Path): unknown {
+    const filled = this.#filled(written, key, path);
+    if (this.isBroken(path)) return undefined;
+    const decode = Schema.decodeUnknownOption(key.schema);
+    // TOML has a reference only in quotes, also where a number is meant.
+    const isNumber = typeof filled === "string" && /^\d{1,9}$/.test(filled);
+    const decoded = Option.orElse(decode(filled), () => (isNumber ? decode(Number(filled)) : Option.none()));
+    if (Option.isSome(decoded) && !(written instanceof Date)) return decoded.value;
+    const entries = isTable(filled) && Option.isSome(decode({})) ? Object.entries(filled) : [];
+    const wrong = entries.filter(([name, item]) => Option.isNone(decode({ [name]: item }))).map(([name]) => [...path, name]);
+    for (const place of wrong.length === 0 ? [path] : wrong)
+      this.fault(place, `${path.at(-1)} must be ${key.rule}`, `for example: ${path.at(-1)} = ${key.example}`);
+    return undefined;
+  }
+
+  #filled(written: unknown, key: Key, path: Path): unknown {
+    if (Array.isArray(written)) return written.map((item) => this.#filled(item, key, path));
+    if (isTable(written))
+      return Object.fromEntries(Object.entries(written).map(([name, item]) => [name, this.#filled(item, key, [...path, name])]));
+    if (typeof written !== "string") return written;
+    const { text, faults } = interpolate(written, this.#around.env, key.secret === true);
+    for (const { message, expected } of faults) this.fault(path, message, `expected: ${expected}`);
+    return text;
+  }
+
+  #included(source: string, key: Key, path: Path): unknown {
+    const text = this.#around.readText(source);
+    if (typeof text !== "string")
+      return this.fault(path, `cannot read ${source}: ${text.cause}`, "name a small text file, relative to the workload file");
+    const filled = this.#filled(text, key, path);
+    return Schema.is(key.schema)(filled) ? filled : this.fault(path, `${source} must be ${key.rule}`, "make it an artifact");
+  }
+
+  #unknown(name: string, keys: Keys, path: Path): undefined {
+    const known = [...Object.keys(keys), ...(path.length === 0 ? sectionsByName.keys() : [])];
+    const say = (hint: string, meant: Path = []): undefined => {
+      this.#broken.add(meant.join("."));
+      this.fault([...path, name], `${name} is not known${path.length === 0 ? "" : ` in ${headerOf(String(path[0]))}`}`, hint);
+    };
+    if (Object.hasOwn(topKeys, name)) return say("move it to the top of the file, above the first [section]", [name]);
+    const near = nearest(synonyms.get(name) ?? name.toLowerCase(), known);
+    if (near !== undefined) return say(`did you mean ${sectionsByName.has(near) ? headerOf(near) : near}?`, [...path, near]);
+    const homes = [...sectionsByName].filter(([, section]) => Object.hasOwn(section.keys, name)).map(([home]) => headerOf(home));
+    return say(
+      path.length === 0 && homes.length > 0 ? `it belongs in ${homes.join(" or ")}` : `write one of ${known.join(", ")}`,
+    );
+  }
+}

@@ -1,0 +1,200 @@
+/** Every key of a workload file. The parser, its errors and docs/workload-toml.md all come from here. */
+import * as Schema from "effect/Schema";
+import { GroupName, LabelKey } from "../agent-token/profile.ts";
+import { NodeName } from "../kernel/fields.ts";
+import { Kind, replicasMax, Template, VolumeDriver, WorkloadType } from "../workload-spec/spec.ts";
+import * as is from "./values.ts";
+
+export interface Key<A = unknown> extends is.Value<A> {
+  /** As TOML. */
+  readonly example: string;
+  /** What holds when it is left out: TOML in backticks, or words. Null: it is required. */
+  readonly otherwise: string | null;
+  readonly doc: string;
+  /** It may hold `${secrets:…}`. */
+  readonly secret?: true;
+}
+export type Keys = Readonly<Record<string, Key>>;
+
+export interface Section {
+  readonly doc: string;
+  readonly keys: Keys;
+  /** Only for a list of tables. */
+  readonly entriesMax?: number;
+}
+
+const key = <A>(value: is.Value<A>, example: string, otherwise: string | null, doc: string): Key<A> => ({
+  ...value,
+  example,
+  otherwise,
+  doc,
+});
+const withSecrets = <A>(plain: Key<A>): Key<A> => ({ ...plain, secret: true });
+const choice = <const L extends readonly string[]>(...words: L) => is.oneOf(Schema.Literals(words));
+
+export const runKeys = {
+  name: key(is.name, '"web"', "the file's name", "A file with the name of an existing workload updates it."),
+  kind: key(is.oneOf(Kind), '"container"', "vm with a machine's key, container with `image`, else process", "How it runs."),
+  type: key(
+    is.oneOf(WorkloadType),
+    '"job"',
+    "job with `schedule`, else service",
+    "A service keeps running, a daemon runs on every matching node, and a job runs to its end.",
+  ),
+  command: key(is.command, '["node", "server.js"]', "the artifact, or the image's own", "One text is run by `/bin/sh -c`."),
+  artifact: key(is.location, '"./app.jar"', "none", "A file that a process finds in its working folder."),
+  image: key(is.location, '"./web.tar"', "none", "A container's OCI archive or registry tag, or a machine's disk image."),
+  cpu: key(is.cores, "2", "`0.5`; 1 for a vm", "Cores for each instance: reserved, and its limit."),
+  memory: key(is.size(4), '"1GiB"', '`"256MiB"`; 512MiB for a vm', "Memory for each instance: reserved, and its limit."),
+  disk: key(is.size(0), '"10GiB"', '`"0B"`', "Disk space reserved for each instance, besides its volumes."),
+  replicas: key(is.whole(0, replicasMax), "3", "`1`", "How many instances run. Not for a daemon."),
+  schedule: key(
+    is.textOf(200),
+    '"30 2 * * *"',
+    "it runs once",
+    "When a job runs, in cron's form. Of six fields the first is seconds.",
+  ),
+  time_zone: key(is.textOf(64), '"Europe/Berlin"', "UTC", "The schedule's time zone, by its IANA name."),
+  singleton: key(is.truth, "true", "`false`", "No instance ever runs twice. It stops when its node is cut off."),
+  environment: withSecrets(key(is.variables, '{ LOG_LEVEL = "info" }', "none", "Environment variables.")),
+  labels: key(is.labels, '{ team = "shop" }', "none", "Your own notes on the workload."),
+};
+
+export const placingKeys = {
+  pool: key(is.group, '"batch"', '`"default"`', "Only nodes of this pool are asked."),
+  failure_domain: key(is.group, '"room-2"', "any", "Only nodes whose label `failure-domain` has this value are asked."),
+  spread: key(
+    is.value(LabelKey, "node, or the key of a node label"),
+    '"rack"',
+    "the best bid wins",
+    "Instances go to the node, or the label's value, that has fewest of them.",
+  ),
+  spread_strict: key(is.truth, "true", "`false`", "An instance waits rather than share its node, or its value of `spread`."),
+  priority: key(is.whole(0, 100), "80", "`50`", "Higher ones are placed first, and preempt where the pool allows it."),
+  tenant: key(is.name, '"shop"', "none", "Whose quota it counts against."),
+  max_unavailable: key(is.whole(1, replicasMax), "2", "`1`", "How many instances an update, restart or drain may have down."),
+};
+
+export const machineKeys = {
+  engine: key(choice("qemu", "firecracker"), '"qemu"', "qemu", "The hypervisor."),
+  machine: key(choice("q35", "microvm"), '"microvm"', "q35", "QEMU's machine type."),
+  kernel: key(is.location, '"./vmlinuz"', "the image boots by itself", "Firecracker and microvm need one."),
+  initrd: key(is.location, '"./initrd.img"', "none", "The kernel's initial RAM disk."),
+  kernel_args: key(is.textOf(2_048), '"root=/dev/vda console=ttyS0"', "the engine's", "The kernel's command line."),
+  balloon: key(is.truth, "true", "false", "Adds a memory balloon, so that the pool may overcommit its memory."),
+};
+
+export const topKeys = { ...runKeys, ...placingKeys, ...machineKeys };
+
+const port = is.whole(1, 65_535);
+const inside = "In a process's working folder; absolute in a container or machine.";
+
+export const sections = {
+  ports: {
+    doc: "The first port is the workload's address.",
+    entriesMax: 32,
+    keys: {
+      name: key(is.name, '"web"', "its protocol", "Names the variable `AETHER_PORT_<NAME>`."),
+      protocol: key(choice("http", "https", "tcp", "udp"), '"tcp"', '`"http"`', "With http and https the address is a URL."),
+      host: key(port, "8080", "the node picks a free one", "The port on the node."),
+      to: key(port, "80", "as on the node", "The port inside a container or machine."),
+    },
+  },
+  files: {
+    doc: "Text files that are written before each start. They are part of the spec, which may have 96 KiB in all.",
+    entriesMax: 64,
+    keys: {
+      path: key(is.path, '"app.conf"', null, inside),
+      content: withSecrets(key(is.textOf(65_536), '"token = ${secrets:shop/token}"', "from `source`", "The file's text.")),
+      source: key(is.location, '"./app.conf"', "none", "A file on your computer to read `content` from."),
+      mode: key(is.mode, '"755"', '`"644"`', "Its permissions."),
+    },
+  },
+  volumes: {
+    doc: "Data that outlives restarts and updates. Each instance has its own, and stays on the node that holds it.",
+    entriesMax: 8,
+    keys: {
+      name: key(is.name, '"data"', null, "Another name is another volume."),
+      path: key(is.path, '"data"', null, `${inside} A machine's volume at / is its root disk.`),
+      size: key(is.size(1), '"1GiB"', null, "Reserved on the node."),
+      driver: key(is.oneOf(VolumeDriver), '"zfs"', '`"folder"`', "Where the node keeps it."),
+    },
+  },
+  mounts: {
+    doc: "Folders of the node, shown in a container or a QEMU machine. Only nodes that have the folder bid.",
+    entriesMax: 8,
+    keys: {
+      source: key(is.path, '"/srv/media"', null, "On the node."),
+      path: key(is.path, '"/media"', null, "In the container or machine."),
+      read_only: key(is.truth, "true", "false", "Refuses writes."),
+    },
+  },
+  health: {
+    doc: "With a check, an instance is ready once it passes. Without one, it is ready once it has started.",
+    keys: {
+      type: key(choice("exec", "tcp", "http"), '"http"', "exec with `command`, http with `path`, else tcp", "How to check."),
+      command: key(is.command, '["pg_isready"]', "none", "Runs inside the instance. Exit code 0 passes."),
+      port: key(is.name, '"web"', "the first TCP port", "The name of the port to check."),
+      path: key(is.textOf(1_024), '"/healthz"', "/", "What an http check gets."),
+      interval: key(is.duration(100), '"2s"', '`"10s"`', "Between two checks."),
+      timeout: key(is.duration(100), '"1s"', '`"5s"`', "A slower check has failed."),
+      grace: key(
+        is.duration(0),
+        '"2m"',
+        '`"30s"`; 5m for a vm',
+        "After a start, failures do not count for so long, or until a pass.",
+      ),
+      failures: key(is.whole(1, 1_000), "5", "`3`", "So many in a row count as a crash."),
+    },
+  },
+  restart: {
+    doc: "What the node does when an instance ends by itself.",
+    keys: {
+      when: key(
+        is.oneOf(Template.fields.restart.fields.when),
+        '"on-failure"',
+        '`"always"`; for a job never, or on-failure with `attempts`',
+        "When it restarts.",
+      ),
+      attempts: key(is.whole(0, 1_000_000), "5", "no cap; 3 for a job", "After so many restarts in a row it has failed."),
+      delay: key(is.duration(0), '"5s"', '`"1s"`', "Before the first restart. It doubles each time."),
+      max_delay: key(is.duration(0), '"5m"', '`"1m"`, or `delay` if longer', "The longest delay."),
+    },
+  },
+  stop: {
+    doc: "How an instance is stopped.",
+    keys: {
+      signal: key(is.oneOf(Template.fields.stop.fields.signal), '"SIGINT"', '`"SIGTERM"`', "Asks a process or container to end."),
+      grace: key(is.duration(0, 3_600_000), '"5s"', '`"10s"`; 30s for a vm; 8s for a singleton, its most', "Then it is killed."),
+    },
+  },
+  constraints: {
+    doc: "A node must meet all of these.",
+    keys: {
+      classes: key(is.names(GroupName, 32), '["gpu"]', "any", "It has one of these classes."),
+      nodes: key(is.names(NodeName, 256), '["n1", "n2"]', "any", "It has one of these names."),
+      labels: key(is.labels, '{ disk = "ssd" }', "none", "It has all of these labels."),
+      not_labels: key(is.labels, '{ rack = "r7" }', "none", "It has none of these labels."),
+    },
+  },
+  cloud_init: {
+    doc: "The NoCloud seed of a machine.",
+    keys: {
+      user_data: withSecrets(key(is.textOf(65_536), String.raw`"#cloud-config\npackages: [nginx]"`, "none", "The user data.")),
+      source: key(is.location, '"./user-data.yaml"', "none", "A file on your computer to read `user_data` from."),
+      network_config: key(is.textOf(16_384), '"version: 2"', "none", "The network configuration."),
+    },
+  },
+} satisfies Readonly<Record<string, Section>>;
+
+export const sectionsByName: ReadonlyMap<string, Section> = new Map(Object.entries(sections));
+export const headerOf = (name: string): string =>
+  sectionsByName.get(name)?.entriesMax === undefined ? `[${name}]` : `[[${name}]]`;
+
+type Decoded<K extends Keys> = { readonly [N in keyof K]?: K[N]["schema"]["Type"] };
+type DecodedSection<S extends Section> = S extends { entriesMax: number } ? readonly Decoded<S["keys"]>[] : Decoded<S["keys"]>;
+
+/** The keys that were written and are valid, in bytes, milliseconds and thousandths of a core. */
+export type WorkloadFile = Decoded<typeof topKeys> & {
+  readonly [N in keyof typeof sections]?: DecodedSection<(typeof sections)[N]>;
+};

@@ -1,0 +1,76 @@
+/** The kinds of value in a workload file: how each is decoded, and its rule in words. */
+import * as Schema from "effect/Schema";
+import * as SchemaGetter from "effect/SchemaGetter";
+import { GroupName, Labels } from "../agent-token/profile.ts";
+import { durationGrammar, durationText, parseDuration } from "../config/backup-settings.ts";
+import { between, listOf, matching, text } from "../kernel/fields.ts";
+import { parseBytes, parseCpuMillis } from "../text/parse-amount.ts";
+import { Name } from "../workload-spec/spec.ts";
+
+export interface Value<A> {
+  readonly schema: Schema.Codec<A, unknown>;
+  readonly rule: string;
+}
+
+export const value = <A>(schema: Schema.Codec<A, unknown>, rule: string): Value<A> => ({ schema, rule });
+
+/** Files are only read. */
+const converted = <A, B>(from: Schema.Codec<A, unknown>, to: Schema.Codec<B>, convert: (written: A) => B) =>
+  from.pipe(Schema.decodeTo(to, { decode: SchemaGetter.transform(convert), encode: SchemaGetter.forbidden(() => "read only") }));
+
+export const oneOf = <const L extends readonly string[]>(schema: Schema.Literals<L>): Value<L[number]> =>
+  value(schema, `one of ${schema.literals.join(", ")}`);
+export const whole = (min: number, max: number) => value(between(min, max), `a whole number from ${min} to ${max}`);
+export const textOf = (charsMax: number) => value(text(charsMax), `text of at most ${charsMax} characters`);
+export const names = (item: Schema.Codec<string>, max: number) => value(listOf(item, max), `a list of at most ${max} names`);
+
+export const truth = value(Schema.Boolean, "true or false");
+export const name = value(Name, "1 to 40 lower-case letters, digits and inner hyphens, a letter first");
+export const group = value(GroupName, "1 to 63 letters, digits and inner . _ -");
+export const labels = value(Labels, "a table of at most 64 texts, with lower-case keys");
+export const location = value(matching(/^\P{Cc}{1,1024}$/u, "one line"), "one line of text");
+
+/** "./data/" is "data". */
+export const path = value(
+  converted(text(1_024), Schema.String, (written) => written.replace(/^\.\/(?=[^/])|(?<=.)\/$/g, "")),
+  "a path",
+);
+
+export const cores = value(
+  converted(Schema.Union([Schema.Number, Schema.String]), between(10, 10_000_000), (written) =>
+    Math.round(parseCpuMillis(String(written))),
+  ),
+  "a number from 0.01 to 10000",
+);
+
+export const size = (leastMiB: number) =>
+  value(
+    converted(Schema.String, between(leastMiB * 2 ** 20, 2 ** 50), (written) => Math.round(parseBytes(written))),
+    `a size with its unit${leastMiB === 0 ? "" : `, at least ${leastMiB}MiB`}`,
+  );
+
+const millisecondsOf = (written: string): number =>
+  durationGrammar.test(written) ? parseDuration(written) : /^0m?s$/.test(written) ? 0 : Number.NaN;
+
+export const duration = (minMs: number, maxMs = 86_400_000) =>
+  value(
+    converted(Schema.String, between(minMs, maxMs), millisecondsOf),
+    `a time from ${minMs === 0 ? "0s" : durationText(minMs)} to ${durationText(maxMs)}`,
+  );
+
+/** Only as text: the numbers 400 and 0o620 cannot be told apart. */
+export const mode = value(
+  converted(matching(/^0?[0-7]{3}$/, "octal"), Schema.Number, (written) => Number.parseInt(written, 8)),
+  "three octal digits in quotes",
+);
+
+const Words = listOf(text(16_384), 256);
+export const command = value(
+  Schema.Union([Words, converted(matching(/\S/, "a command"), Words, (script) => ["/bin/sh", "-c", script])]),
+  "a list of at most 256 texts, or one text, each of at most 16384 characters",
+);
+
+export const variables = value(
+  Schema.Record(Schema.String, converted(Schema.Union([Schema.String, Schema.Int, Schema.Boolean]), text(32_768), String)),
+  "a table of whole numbers, true, false and texts of at most 32768 characters",
+);
