@@ -55,6 +55,8 @@ async function beat(sessions: readonly Accepted[], rounds: number): Promise<void
     await lab.clock.advance(relayMs);
     lab.told.length = 0;
   }
+  // The last confirmations leave in slices.
+  await lab.clock.advance(relayMs);
 }
 
 /** CPU microseconds for each of the frames that `f` must bring about. */

@@ -1,11 +1,8 @@
-/**
- * How long each member has been silent, as a leader may judge it. A new leader was itself without a leader for a while,
- * and whatever silenced the old one may have silenced others on the way: it grants everybody the length of that outage,
- * at most {@link graceMaxMs}, before it counts anyone's silence.
- */
+/** How long each member has been silent, as a leader may judge it: nothing counts until the {@link Outage} is granted. */
 import type { NodeId, Role } from "@aether/raft/types";
+import { graceMsMax, Outage } from "../runner/outage.ts";
 
-export const graceMaxMs = 60_000;
+export const graceMaxMs = graceMsMax;
 
 export interface ContactClock {
   /** Told of every role change of this member. */
@@ -20,20 +17,15 @@ export interface ContactClock {
 
 /** `now` is monotonic, in milliseconds. */
 export function makeContactClock(now: () => number): ContactClock {
-  let leaderlessSince: number | null = now();
+  const outage = new Outage(now);
   let countsFrom: number | null = null;
   /** When each member was first asked about, in this leadership. */
   let known = new Map<NodeId, number>();
   return {
     onRole: (role) => {
-      if (role.state !== "leader") {
-        countsFrom = null;
-        known = new Map();
-        leaderlessSince = role.leader === 0 ? (leaderlessSince ?? now()) : null;
-        return;
-      }
-      if (countsFrom === null) countsFrom = now() + Math.min(graceMaxMs, now() - (leaderlessSince ?? now()));
-      leaderlessSince = null;
+      outage.onRole(role);
+      if (role.state === "leader") countsFrom ??= now() + outage.end();
+      else [countsFrom, known] = [null, new Map()];
     },
     ages: (members, heardAt) => {
       if (countsFrom === null) return null;

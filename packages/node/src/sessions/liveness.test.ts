@@ -28,6 +28,34 @@ async function timeUntil(holds: () => boolean, withinMs = 120_000): Promise<numb
 const secondsUntil = async (contact: string) => Math.round((await timeUntil(() => box.row?.contact === contact)) / 1_000);
 const between = (low: number, high: number) => (value: number) => value >= low && value <= high;
 
+function restore(count: number): readonly string[] {
+  const desired = { key: box.certificate.digest, profile: defaultProfile, duty: "on-duty", reason: "", revoked: false } as const;
+  const names = Array.from({ length: count }, (_, n) => `r${n}`);
+  lab.append(names.map((name) => AgentRestored.of(name, desired)));
+  return names;
+}
+
+/** A restored agent opens a session and sends a heartbeat. Resolves with the time of its confirmation. */
+const beatOnce = (name: string): Promise<number> =>
+  new Promise((resolve) => {
+    const send = (text: string): void => {
+      if (text.includes('"whole":true')) line.onFrame('{"t":"beat","n":1}');
+      if (text.includes('"confirmed"')) resolve(lab.clock.now());
+    };
+    const line = lab.members[0].hub.accept({ send, close: () => undefined }, { ...box.certificate, name }, "192.0.2.7");
+    line.onFrame(JSON.stringify({ t: "hello", level: 3, version: "0.0.0", boot: "first" }));
+  });
+
+it("hundreds of heartbeats are confirmed over several turns of the event loop", async () => {
+  const times: number[] = [];
+  for (const name of restore(100)) void beatOnce(name).then((at) => times.push(at));
+  await lab.clock.advance(1_200);
+  expect([...Map.groupBy(times, Number).values()].map(({ length }) => length)).toSatisfy(
+    (sizes: number[]) => Math.max(...sizes) <= 32,
+  );
+  expect(times).toHaveLength(100);
+});
+
 describe("heartbeats", () => {
   it("write nothing, and cost the leader one message a second for each member", async () => {
     for (const name of ["b", "c", "d"]) await joinBox(lab, name);
@@ -80,12 +108,23 @@ describe("silence", () => {
   });
 
   it("of a restored fleet counts after time to dial, and is recorded 500 at a time", async () => {
-    const desired = { key: "ab".repeat(32), profile: defaultProfile, duty: "on-duty", reason: "", revoked: false } as const;
-    lab.append(Array.from({ length: 1_200 }, (_, n) => AgentRestored.of(`r${n}`, desired)));
+    restore(1_200);
     expect(await timeUntil(() => lab.leader.world.countBy(agents, "contact", "suspected") === 1_200)).toSatisfy(
       between(18_000, 20_000),
     );
     expect(new Set(lab.entries.slice(-3).map(({ at }) => at)).size).toBe(3);
+  });
+
+  it.each([
+    [30, 42],
+    [70, 72],
+  ])("while a fleet takes %i s to reach a new leader is suspected after %i s", async (seconds, expected) => {
+    const fleet = restore(10 * seconds);
+    box.agent.stop();
+    lab.depose();
+    lab.elect();
+    fleet.forEach((name, n) => lab.clock.after(100 * n, () => void beatOnce(name)));
+    expect(await secondsUntil("suspected")).toSatisfy(between(expected - 1, expected + 1));
   });
 
   it("counts later when the agent's member fell silent", async () => {

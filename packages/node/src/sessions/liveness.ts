@@ -7,15 +7,17 @@ import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
 import type { Contact } from "@aether/core/node/transitions";
 import type { Role } from "@aether/raft/types";
 import type { ControllerContext, NodeController, Reconciler } from "../runner/controller.ts";
+import { graceMsMax, Outage } from "../runner/outage.ts";
 import type { Confirmation, Heard, SessionPorts } from "./ports.ts";
 
 export type LivenessPorts = Pick<SessionPorts, "store" | "timers"> & {
   readonly gateway: Pick<SessionPorts["gateway"], "barrier">;
 };
 
-const graceMsMax = 60_000;
 /** What each agent adds to the time that all need to find a member again. */
 const redialMs = 5;
+/** So many agents in one report that this leader has not heard before show that the fleet is still dialling. */
+const arrivalsMin = 10;
 const relaySilentMs = 3 * relayMs;
 const barrierMs = 2_000;
 
@@ -24,12 +26,12 @@ export class Liveness implements NodeController {
   readonly watches = [agents.name];
   readonly gapMs = 100;
   readonly #p: LivenessPorts;
-  #leaderlessSince: number | null;
+  readonly #outage: Outage;
   #term: Term | null = null;
 
   constructor(p: LivenessPorts) {
     this.#p = p;
-    this.#leaderlessSince = p.timers.now();
+    this.#outage = new Outage(() => p.timers.now());
   }
 
   /** Null unless this member led from before a quorum round until after it. */
@@ -40,14 +42,12 @@ export class Liveness implements NodeController {
     return term === this.#term ? term.renew(heard) : null;
   }
 
-  onRole({ state, leader }: Role): void {
-    if (state !== "leader") this.#leaderlessSince = leader === 0 ? (this.#leaderlessSince ?? this.#p.timers.now()) : null;
+  onRole(role: Role): void {
+    this.#outage.onRole(role);
   }
 
   start(context: ControllerContext): Reconciler {
-    const now = this.#p.timers.now();
-    const term = (this.#term = new Term(this.#p, context, now - (this.#leaderlessSince ?? now)));
-    this.#leaderlessSince = null;
+    const term = (this.#term = new Term(this.#p, context, this.#outage.end()));
     return { reconcile: (wakeup) => term.judge(wakeup), stop: () => void (this.#term = null) };
   }
 }
@@ -76,6 +76,7 @@ class Term {
   /** Names that changed hands, with the time at which this leader saw it, oldest first. No later confirmation renews the old lease. */
   readonly #handovers = new Map<string, { readonly since: number; readonly at: number }>();
   #countsFrom = 0;
+  #grantedAt = 0;
   #judgedAt: number | null = null;
 
   constructor(p: LivenessPorts, context: ControllerContext, outageMs: number) {
@@ -91,6 +92,12 @@ class Term {
     // One heartbeat in five comes in each report.
     relay.agents = Math.max(0.9 * relay.agents, (names.length * beatMs) / relayMs);
     relay.at = now;
+    // Slow members take longer than was granted, and that is no fault of the agents that wait for them.
+    if (
+      now - this.#grantedAt <= graceMsMax &&
+      names.filter((name) => this.#heard.get(name)?.relay === null).length >= arrivalsMin
+    )
+      this.#countsFrom = Math.max(this.#countsFrom, now);
     const withheld = names.filter((name) => {
       const contact = this.#rowOf(name)?.contact;
       if (contact === undefined) return true;
@@ -129,7 +136,8 @@ class Term {
 
   #grant(outageMs: number): void {
     const active = this.#context.world.countBy(agents, "standing", "active");
-    this.#countsFrom = Math.max(this.#countsFrom, this.#p.timers.now() + Math.min(graceMsMax, outageMs + active * redialMs));
+    this.#grantedAt = this.#p.timers.now();
+    this.#countsFrom = Math.max(this.#countsFrom, this.#grantedAt + Math.min(graceMsMax, outageMs + active * redialMs));
   }
 
   /** Silence of an agent that was never heard counts from when this leader learned of it. */

@@ -8,9 +8,12 @@ interface Round extends Confirmation {
 
 /** Older rounds confirm heartbeats that their agents no longer wait for. */
 const roundsMax = 5;
+/** Each confirmation is a system call. Hundreds in one turn of the event loop would hold up commits and views, so a round leaves in slices. */
+const slices = { sizeMin: 32, countMax: 16, gapMs: 10 };
 
 export class Relay {
   readonly #tellLeader: SessionPorts["tellLeader"];
+  readonly #timers: SessionPorts["timers"];
   readonly #name: string;
   readonly #confirm: (session: Session, n: number, granted: boolean) => void;
   /** The number of each session's unconfirmed heartbeat. It is told again until a leader answers, so an election costs no session. */
@@ -21,6 +24,7 @@ export class Relay {
 
   constructor(p: SessionPorts, confirm: (session: Session, n: number, granted: boolean) => void) {
     this.#tellLeader = p.tellLeader;
+    this.#timers = p.timers;
     this.#name = p.relay;
     this.#viewed = p.store.applied;
     this.#confirm = confirm;
@@ -52,13 +56,16 @@ export class Relay {
     if (this.#rounds.length === 0) return;
     const reached = this.#rounds.filter((round) => round.index <= index);
     this.#rounds = this.#rounds.filter((round) => !reached.includes(round));
-    for (const round of reached) {
-      const withheld = new Set(round.withheld);
-      for (const [session, n] of round.beats) {
-        if (this.#beats.get(session) !== n) continue;
-        this.#beats.delete(session);
-        this.#confirm(session, n, !withheld.has(session.name));
-      }
+    for (const { beats, withheld } of reached) this.#confirmFrom(0, beats, new Set(withheld));
+  }
+
+  #confirmFrom(start: number, beats: Round["beats"], withheld: ReadonlySet<string>): void {
+    const end = start + Math.max(slices.sizeMin, Math.ceil(beats.length / slices.countMax));
+    for (const [session, n] of beats.slice(start, end)) {
+      if (this.#beats.get(session) !== n) continue;
+      this.#beats.delete(session);
+      this.#confirm(session, n, !withheld.has(session.name));
     }
+    if (end < beats.length) this.#timers.after(slices.gapMs, () => this.#confirmFrom(end, beats, withheld));
   }
 }
