@@ -59,6 +59,12 @@ describe("node top", () => {
     ]);
   });
 
+  it("says why an agent that sends samples counts as silent", () => {
+    const unfit = { ...row("a"), fault: "no space\u001B" };
+    expect(renderTable(topColumns(painter(false)), [unfit], false, 80)).toMatch(/ fault\n$/);
+    expect(renderSample(unfit, painter(false))).toContain("fault        no space\\u001b\n");
+  });
+
   it("lets no text of an agent steer the terminal", () => {
     const text = "\u001B[2J";
     const odd = row("a", {

@@ -12,6 +12,8 @@ export interface TopRow {
   readonly contact: string;
   readonly ageMs: number | null;
   readonly telemetry: Telemetry | null;
+  /** Why the agent cannot follow its view. */
+  readonly fault?: string;
 }
 
 type Stall = Telemetry["pressure"]["cpu"]["some"];
@@ -83,7 +85,7 @@ export function topColumns(paint: Paint): readonly Column<TopRow>[] {
     { title: "PSI", cell: sampled((t) => percent(measures.pressure(t))), right: true, spare: 3 },
     { title: "TEMP", cell: sampled((t) => degrees(measures.temperature(t))), right: true, spare: 2 },
     { title: "WEAR", cell: sampled((t) => percent(measures.wear(t))), right: true, spare: 4 },
-    { title: "AGE", cell: ageText, right: true },
+    { title: "AGE", cell: (row) => (row.fault === undefined ? ageText(row) : "fault"), right: true },
     { title: "BANDWIDTH", cell: sampled((t) => rate(t.memory.bandwidthBytesPerSecond)), right: true, wide: true },
     { title: "UP", cell: sampled((t) => uptime(t.uptimeSeconds)), right: true, wide: true },
     { title: "KERNEL", cell: sampled((t) => printable(t.versions.kernel)), wide: true },
@@ -92,7 +94,8 @@ export function topColumns(paint: Paint): readonly Column<TopRow>[] {
 
 /** All of one node's sample. */
 export function renderSample(row: TopRow, paint: Paint): string {
-  const facts = { node: [row.name], age: [ageText(row)], ...(row.telemetry && factsOf(row.telemetry, barIn(paint))) };
+  const fault = row.fault === undefined ? [] : [printable(row.fault)];
+  const facts = { node: [row.name], fault, age: [ageText(row)], ...(row.telemetry && factsOf(row.telemetry, barIn(paint))) };
   return Object.entries(facts)
     .flatMap(([key, lines]) => lines.map((line, at) => `${(at === 0 ? key : "").padEnd(13)}${line}\n`))
     .join("");

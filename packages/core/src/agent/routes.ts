@@ -11,8 +11,13 @@ import { Telemetry } from "./telemetry.ts";
 const Names = Schema.Array(Schema.String);
 const params = { name: Schema.String };
 
-/** `telemetry` is null where the agent has sent something else. */
-const Sample = Schema.Struct({ name: Schema.String, ageMs: Count, telemetry: Schema.NullOr(named("Telemetry", Telemetry)) });
+/** `telemetry` is null where the agent has sent something else. `fault`: why it cannot follow its view. */
+const Sample = Schema.Struct({
+  name: Schema.String,
+  ageMs: Count,
+  telemetry: Schema.NullOr(named("Telemetry", Telemetry)),
+  fault: Schema.optionalKey(Schema.String),
+});
 export type Sample = typeof Sample.Type;
 
 export const AgentLog = named(

@@ -5,23 +5,25 @@ import type { Answer } from "@aether/store/types";
 export const inFlightMax = 128;
 
 type Done = (answer: Answer) => void;
-type Send = (command: Command, done: Done) => void;
+type Send<C> = (command: C, done: Done) => void;
 
 const notSent: Answer = { ok: false, rejection: reject("no_leader", "the controller has stopped"), leader: 0 };
 const unknown: Answer = { ok: false, rejection: reject("ambiguous", "the controller stopped before the answer came"), leader: 0 };
 
-/** Sends commands in order, at most {@link inFlightMax} at a time. */
-export class CommandWindow {
-  readonly #send: Send;
-  readonly #waiting = new Map<Done, Command>();
+/** Sends commands in order, at most `max` at a time. */
+export class CommandWindow<C = Command> {
+  readonly #send: Send<C>;
+  readonly #max: number;
+  readonly #waiting = new Map<Done, C>();
   readonly #inFlight = new Set<Done>();
   #closed = false;
 
-  constructor(send: Send) {
+  constructor(send: Send<C>, max = inFlightMax) {
+    this.#max = max;
     this.#send = send;
   }
 
-  submit(command: Command): Promise<Answer> {
+  submit(command: C): Promise<Answer> {
     if (this.#closed) return Promise.resolve(notSent);
     return new Promise((done) => {
       this.#waiting.set(done, command);
@@ -39,7 +41,7 @@ export class CommandWindow {
 
   #fill(): void {
     for (const [done, command] of this.#waiting) {
-      if (this.#inFlight.size >= inFlightMax) return;
+      if (this.#inFlight.size >= this.#max) return;
       this.#waiting.delete(done);
       this.#inFlight.add(done);
       this.#send(command, (answer) => {

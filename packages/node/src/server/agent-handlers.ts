@@ -53,5 +53,6 @@ export const agentHandlers: readonly Handler<AgentParts>[] = [
 
 /** One at a time, so that the writer can yield to the event loop between them. */
 function* samplesOf(replies: readonly Reply[]): Generator<Sample> {
-  for (const { name, body, ageMs = 0 } of replies) yield { name, ageMs, telemetry: Option.getOrNull(decodeTelemetry(body)) };
+  for (const { name, body, ageMs = 0, unfit } of replies)
+    yield { name, ageMs, telemetry: Option.getOrNull(decodeTelemetry(body)), ...(unfit === undefined ? {} : { fault: unfit }) };
 }

@@ -2,10 +2,9 @@
 import { agentLevelOldest } from "@aether/core/agent-protocol/endpoint";
 import { successionStatement, type Frame, type Link } from "@aether/core/agent-protocol/frames";
 import { JoinAgent } from "@aether/core/agent/commands";
-import { agents } from "@aether/core/agent/state";
+import type { AgentRow } from "@aether/core/agent/state";
 import { currentGeneration } from "@aether/core/generation/state";
 import { nodeName } from "@aether/core/kernel/grammar";
-import type { World } from "@aether/core/kernel/world";
 import { secretHash } from "../agent/keys.ts";
 import { deadlineMs, type AgentCertificate, type SessionPorts } from "./ports.ts";
 import { refuse, send, type Refusal } from "./session.ts";
@@ -50,9 +49,8 @@ export async function join(p: SessionPorts, link: Link, frame: Frame<"join">, ad
   link.close();
 }
 
-/** Why the rows do not let the holder of this certificate in, or null. */
-export function rowRefusal(world: World, { name, digest }: AgentCertificate): Refusal | null {
-  const row = world.get(agents, name)?.row;
+/** Why its row does not let the holder of this certificate in, or null. */
+export function rowRefusal(row: AgentRow | undefined, { name, digest }: AgentCertificate): Refusal | null {
   const hint = "to use this box again, join it with a new token";
   if (row === undefined) return { reason: "not_found", message: `the cluster has no node ${name}`, hint, retryMs };
   if (row.revoked || row.key !== digest) return { reason: "revoked", message: `node ${name} was revoked`, hint, retryMs };

@@ -102,6 +102,9 @@ describe("a view", () => {
     await place("web", "box");
     await pass(16_000);
     expect([box.jobs, box.hasLease]).toEqual([{}, false]);
+    expect(await lab.members[0].hub.questions.ask({ names: ["box"], topic: "telemetry", withinMs: 0 })).toMatchObject([
+      { unfit: "it cannot store its view: no space left" },
+    ]);
     box.diskFull = false;
     await pass(7_000);
     expect([box.jobs, box.hasLease]).toEqual([{ "job/web": "v1" }, true]);
@@ -181,6 +184,7 @@ describe("receipts", () => {
     box.restart({ work: { obey: () => undefined, observe: () => ({ running: [], states: { "job/web": `${count++}` } }) } });
     await pass(30_000);
     expect([lab.eventsOf("web").length, box.hasLease]).toEqual([expect.closeTo(550, -2), true]);
+    expect(box.frames.filter((frame) => frame.t === "view" && Object.keys(frame.things).length === 0)).toEqual([]);
   });
 
   it("are sent again for a thing that was elsewhere while the agent was cut off", async () => {

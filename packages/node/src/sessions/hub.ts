@@ -96,7 +96,7 @@ export class Hub {
     if (frame === "unknown" && typeof session === "object") return;
     if (typeof frame === "string" || session === "greeted" || (frame.t === "beat" && !isSmall))
       return refuse(link, violation("a frame is malformed, too large or out of turn"));
-    if (session !== "silent") return this.#serve(session, frame);
+    if (session !== "silent") return this.#serve(session, frame, text);
     connection.session = "greeted";
     if (frame.t === "join") this.#guard(link, join(this.#p, link, frame, connection.address));
     else if (frame.t === "hello") this.#guard(link, this.#greet(connection, frame));
@@ -111,7 +111,7 @@ export class Hub {
     const barrier = await p.gateway.barrier(deadlineMs);
     if (typeof barrier !== "number") return refuse(link, { ...barrier, hint: "" });
     if (!this.#connections.has(connection)) return;
-    const refusal = rowRefusal(p.store.world, certificate) ?? levelRefusal(hello);
+    const refusal = rowRefusal(p.store.world.get(agents, certificate.name)?.row, certificate) ?? levelRefusal(hello);
     if (refusal !== null && refusal.reason !== "left")
       p.onRefused(`connect: ${refusal.reason}`, `agent:${certificate.name}`, address);
     if (refusal !== null) return refuse(link, refusal);
@@ -144,11 +144,11 @@ export class Hub {
     this.#views.sendWhole(session, this.#epoch);
   }
 
-  #serve(session: Session, frame: AgentFrame): void {
+  #serve(session: Session, frame: AgentFrame, text: string): void {
     const { link } = session;
     switch (frame.t) {
       case "beat":
-        if (frame.telemetry !== undefined) session.telemetry = { sample: frame.telemetry, at: this.#p.timers.now() };
+        if (frame.telemetry !== undefined) session.telemetry = { beat: text, at: this.#p.timers.now() };
         session.fault = frame.fault;
         return this.#relay.heard(session, frame.n);
       case "receipts":
@@ -169,8 +169,8 @@ export class Hub {
     const things = await this.#recorder.record(session, frame);
     session.recording = false;
     // A receipt of another boot may have got there first: only a higher epoch beats it.
-    if (things.length < Object.keys(frame.states).length) this.#views.sendEpoch(session, this.#epoch);
-    send(session.link, { t: "recorded", sequence: frame.stamp.sequence, things });
+    if (things !== null && things.length < Object.keys(frame.states).length) this.#views.sendEpoch(session, this.#epoch);
+    send(session.link, { t: "recorded", sequence: frame.stamp.sequence, things: things ?? [] });
   }
 
   #confirm(session: Session, n: number, granted: boolean): void {
@@ -212,10 +212,9 @@ export class Hub {
 
   /** Returns whether the session goes on. */
   #followRow(session: Session): boolean {
-    const { world } = this.#p.store;
-    const refusal = rowRefusal(world, session.certificate);
+    const row = this.#p.store.world.get(agents, session.name)?.row;
+    const refusal = rowRefusal(row, session.certificate);
     if (refusal !== null) refuse(session.link, refusal);
-    const row = world.get(agents, session.name)?.row;
     session.holdsName = row?.report?.stamp.boot === session.boot && row.handover === null;
     return refusal === null;
   }

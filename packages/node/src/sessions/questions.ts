@@ -11,12 +11,13 @@ export interface Question {
   readonly withinMs: number;
 }
 
-/** `ageMs`: how old an answer from the member's memory is. */
+/** `ageMs`: how old an answer from the member's memory is. `unfit`: the fault in the agent's last heartbeat. */
 export interface Reply {
   readonly name: string;
   readonly body?: unknown;
   readonly fault?: string | undefined;
   readonly ageMs?: number;
+  readonly unfit?: string;
 }
 
 interface Open {
@@ -31,6 +32,17 @@ const openMax = 1_000;
 function passable(body: unknown): Pick<Reply, "body" | "fault"> {
   const expected = jsonFault(body, Infinity, 32);
   return expected === null ? { body } : { fault: `its answer is not ${expected}` };
+}
+
+function newestSample({ name, telemetry, fault }: Session, now: number): Reply | null {
+  if (telemetry === null) return null;
+  const sample = passable((JSON.parse(telemetry.beat) as Frame<"beat">).telemetry);
+  return {
+    name,
+    ...sample,
+    ageMs: Math.round(now - telemetry.at),
+    ...(fault === undefined ? {} : { unfit: fault.slice(0, 300) }),
+  };
 }
 
 export class Questions {
@@ -48,10 +60,7 @@ export class Questions {
   async ask({ names, topic, body, withinMs }: Question): Promise<readonly Reply[]> {
     const asked = names.flatMap((name) => this.#sessions.get(name) ?? []);
     const now = this.#timers.now();
-    if (topic === "telemetry")
-      return asked.flatMap(({ name, telemetry }) =>
-        telemetry === null ? [] : [{ name, ...passable(telemetry.sample), ageMs: Math.round(now - telemetry.at) }],
-      );
+    if (topic === "telemetry") return asked.flatMap((session) => newestSample(session, now) ?? []);
     if (asked.length === 0 || this.#open.size >= openMax)
       return asked.map(({ name }) => ({ name, fault: "its member has too many open questions" }));
     const id = ++this.#lastId;

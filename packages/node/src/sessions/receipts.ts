@@ -1,8 +1,10 @@
 /** Turns an agent's receipts into commands, with the agent as their actor, and no faster than the log can bear. */
 import { receiptsMax, type Frame } from "@aether/core/agent-protocol/frames";
 import { LeaveAgent } from "@aether/core/agent/commands";
-import type { Command } from "@aether/core/kernel/command";
+import { reject, type Command } from "@aether/core/kernel/command";
 import type { Epoch } from "@aether/core/kernel/view";
+import type { Answer } from "@aether/store/types";
+import { CommandWindow } from "../runner/command-window.ts";
 import { deadlineMs, type SessionPorts } from "./ports.ts";
 import type { Session } from "./session.ts";
 import type { Views } from "./views.ts";
@@ -21,28 +23,30 @@ const burstMs = (512 * 1024) / bytesPerMs;
 const entryBytes = 1_024;
 /** Of all agents of a member, so that clients keep room at the leader. */
 const inFlightMax = 256;
+const sessionEnded: Answer = { ok: false, rejection: reject("not_ready", "the session has ended"), leader: 0 };
 
 export class Recorder {
   readonly #p: SessionPorts;
   readonly #views: Views;
-  readonly #sessions: ReadonlyMap<string, Session>;
   /** By name, so that a new session starts no new budget: when all that it has sent is paid for. */
   readonly #paidAt = new Map<string, number>();
-  readonly #waiting = new Set<() => void>();
-  #inFlight = 0;
+  readonly #window: CommandWindow<readonly [Session, Command]>;
 
   constructor(p: SessionPorts, views: Views, sessions: ReadonlyMap<string, Session>) {
     this.#p = p;
     this.#views = views;
-    this.#sessions = sessions;
+    this.#window = new CommandWindow(([session, command], done) => {
+      if (sessions.get(session.name) !== session) return done(sessionEnded);
+      void p.gateway.settle({ command, actor: { name: session.name, role: "agent" }, request: null }, deadlineMs).then(done);
+    }, inFlightMax);
   }
 
-  /** Resolves with the things whose states are in the log now. */
-  async record(session: Session, frame: Frame<"receipts">): Promise<readonly string[]> {
+  /** Resolves with the things whose states are in the log now; with null if the agent is over its budget, and none was tried. */
+  async record(session: Session, frame: Frame<"receipts">): Promise<readonly string[] | null> {
     const { timers, registry, log } = this.#p;
     const waitMs = (this.#paidAt.get(session.name) ?? -Infinity) - burstMs - timers.now();
     // The frame is not kept meanwhile: the agent sends the newest states again.
-    if (waitMs > 0) return new Promise((resolve) => timers.after(Math.min(waitMs, deadlineMs), () => resolve([])));
+    if (waitMs > 0) return new Promise((resolve) => timers.after(Math.min(waitMs, deadlineMs), () => resolve(null)));
     const states = Object.entries(frame.states);
     const bytes = JSON.stringify(frame.states).length + states.length * entryBytes;
     this.#paidAt.set(session.name, Math.max(timers.now(), this.#paidAt.get(session.name) ?? 0) + bytes / bytesPerMs);
@@ -71,15 +75,6 @@ export class Recorder {
   }
 
   async #submit(session: Session, command: Command): Promise<boolean> {
-    if (this.#inFlight < inFlightMax) this.#inFlight += 1;
-    else await new Promise<void>((resume) => this.#waiting.add(resume));
-    try {
-      const submission = { command, actor: { name: session.name, role: "agent" }, request: null } as const;
-      return this.#sessions.get(session.name) === session && (await this.#p.gateway.settle(submission, deadlineMs)).ok;
-    } finally {
-      const [next] = this.#waiting;
-      if (next !== undefined && this.#waiting.delete(next)) next();
-      else this.#inFlight -= 1;
-    }
+    return (await this.#window.submit([session, command])).ok;
   }
 }

@@ -19,7 +19,8 @@ export interface Session {
   holdsName: boolean;
   /** Why the agent cannot follow its view. Its heartbeats do not count then. */
   fault: string | undefined;
-  telemetry: { readonly sample: unknown; readonly at: number } | null;
+  /** The last heartbeat that had a sample, as text: parsed, it is dozens of objects that each garbage collection would copy. */
+  telemetry: { readonly beat: string; readonly at: number } | null;
   /** Whether its receipts, or its request to leave, are on their way into the log. */
   recording: boolean;
   leaving: boolean;
