@@ -1,10 +1,12 @@
 /** The shipped agent, with a record of its dials and leases, and a connection that can be cut. */
+import type { Link } from "@aether/core/agent-protocol/frames";
 import type { Agent } from "@aether/node/agent/agent";
 import { makeDial } from "@aether/node/agent/dial";
 import type { AgentIdentity, AgentPorts, Orders } from "@aether/node/agent/ports";
 import { ownView } from "@aether/node/agent/view";
 import { startTestAgent } from "@aether/node/testing/test-agent";
-import { releaseSlot, takeSlot } from "./dial-slots.ts";
+import { inTurn } from "./dial-turns.ts";
+import { after } from "./fleet-timers.ts";
 import { sample } from "./sample.ts";
 
 export class Box {
@@ -21,8 +23,8 @@ export class Box {
   readonly #identity: AgentIdentity;
   readonly #dial: AgentPorts["dial"];
   #address = "";
-  #link: "closed" | "dialling" | "open" = "closed";
-  #opening = false;
+  /** Open, or being dialled. */
+  readonly #links = new Set<Link>();
   #destination: string | null = null;
   #onView: () => void = () => undefined;
 
@@ -51,22 +53,19 @@ export class Box {
       work: { obey: (orders) => this.#obey(orders), observe: () => ({ running: [], states: {} }) },
       dial: (chosen, identity, events) => {
         this.faults.push(this.#agent?.session.fault ?? "");
-        this.cut = () => events.onClose("the connection was cut");
-        this.#address = this.#destination ?? chosen;
-        this.#link = "dialling";
+        const address = this.#destination ?? chosen;
         const onOpen = (clusterId: string): void => {
-          // The agent closes the other dials that it has begun; they must not leave the box closed.
-          this.#opening = true;
-          this.#become("open");
+          this.#address = address;
+          this.cut = () => events.onClose("the connection was cut");
           events.onOpen(clusterId);
-          this.#opening = false;
         };
-        const link = this.#dial(this.#address, identity, { ...events, onOpen });
-        const close = (): void => {
-          link.close();
-          if (!this.#opening) this.#become("closed");
+        const onClose = (why: string): void => {
+          this.#links.delete(link);
+          events.onClose(why);
         };
-        return { ...link, close };
+        const link = this.#dial(address, identity, { ...events, onOpen, onClose });
+        this.#links.add(link);
+        return { ...link, close: () => this.#links.delete(link) && link.close() };
       },
     });
     return this.#nextView();
@@ -86,16 +85,11 @@ export class Box {
   /** Without a connection, an agent's one timer is the pause before its next dial. */
   #after(ms: number, f: () => void): () => void {
     let leaveQueue: (() => void) | undefined;
-    const timer = setTimeout(() => (this.#link === "closed" ? (leaveQueue = takeSlot(f)) : f()), ms);
+    const cancel = after(ms, () => (this.#links.size === 0 ? (leaveQueue = inTurn(f)) : f()));
     return () => {
-      clearTimeout(timer);
+      cancel();
       leaveQueue?.();
     };
-  }
-
-  #become(link: "closed" | "open"): void {
-    if (this.#link === "dialling") setImmediate(releaseSlot);
-    this.#link = link;
   }
 
   #nextView(): Promise<void> {

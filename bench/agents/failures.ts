@@ -3,9 +3,9 @@ import { monitorEventLoopDelay } from "node:perf_hooks";
 import { pause } from "../stage.ts";
 import { highest, lowest } from "../statistics.ts";
 import type { Box } from "./box.ts";
-import type { Detection, Storm } from "./figures.ts";
+import type { Detection, Move, Storm } from "./figures.ts";
 import type { Fleet } from "./fleet.ts";
-import { inParallel } from "./meters.ts";
+import { cpuUntil, inParallel } from "./meters.ts";
 
 export type Verdict = "suspected" | "lost";
 
@@ -28,10 +28,20 @@ export async function detection(fleet: Fleet, until: Verdict): Promise<Detection
   return { suspectedMs: [...seen.suspected.values()], lostMs: [...seen.lost.values()] };
 }
 
+/** The follower stays dead. */
+export async function followerDeath(fleet: Fleet, place: number): Promise<Move> {
+  const [address, began] = [fleet.addresses[place]!, performance.now()];
+  const agents = fleet.boxes.filter(({ member }) => member === address).length;
+  await fleet.cluster.signal(place, "SIGKILL");
+  await fleet.confirmed(began, address);
+  return { agents, confirmedMs: performance.now() - began, leasesLapsed: fleet.boxes.filter((box) => box.lapsed(began)).length };
+}
+
 /** The leader stays dead. A process of its own writes all the while, so a busy load cannot falsify the commits' times. */
 export async function storm(fleet: Fleet, until: Verdict): Promise<Storm> {
   const { cluster, boxes } = fleet;
   const before = await fleet.leader();
+  const survivors = cluster.pids.toSpliced(before.place, 1);
   const probe = await cluster.probe(50);
   const delay = monitorEventLoopDelay();
   delay.enable();
@@ -42,11 +52,14 @@ export async function storm(fleet: Fleet, until: Verdict): Promise<Storm> {
       box.faults.length = 0;
       box.cut();
     }
-    const [confirmedMs, detected] = await Promise.all([
-      fleet.confirmed(began).then(
-        () => performance.now() - began,
-        () => null,
-      ),
+    const back = fleet.confirmed(began).then(
+      () => performance.now() - began,
+      () => null,
+    );
+    const [confirmedMs, loadCpu, membersCpu, detected] = await Promise.all([
+      back,
+      cpuUntil(process.pid, back),
+      Promise.all(survivors.map((pid) => cpuUntil(pid, back))),
       ...dying,
     ]);
     // A write of the kill's own milliseconds may still have reached the old leader.
@@ -73,6 +86,8 @@ export async function storm(fleet: Fleet, until: Verdict): Promise<Storm> {
         writes.filter(({ asked }) => asked > resumedAt).map(({ asked, acknowledged }) => acknowledged - asked),
       ),
       confirmedMs,
+      loadCpu,
+      membersCpu,
       loadStallMs: delay.max / 1e6,
       wronglySuspected,
       leasesLapsed: boxes.filter((box) => box.lapsed(began)).length,

@@ -3,6 +3,8 @@
 export interface IdleStep {
   readonly agents: number;
   readonly cpu: readonly number[];
+  /** Of all members right afterwards, with the heartbeats held. Only for the two largest fleets. */
+  readonly quietCpu: number | null;
   readonly residentMiB: readonly number[];
   readonly sessions: readonly number[];
   /** Appended to the log meanwhile. */
@@ -51,6 +53,9 @@ export interface Storm extends Detection {
   readonly dials: Readonly<Record<string, number>>;
   /** Of the process that holds all agents. Seconds of it make agents time out through no fault of a member. */
   readonly loadStallMs: number;
+  /** Until all are confirmed: of that process, and of each member that lives. */
+  readonly loadCpu: number;
+  readonly membersCpu: readonly number[];
   /** Terms that began. One is needed. */
   readonly elections: number;
   readonly firstCommitMs: number;
@@ -58,6 +63,13 @@ export interface Storm extends Detection {
   /** Null: not within a minute. */
   readonly confirmedMs: number | null;
   readonly wronglySuspected: number;
+  readonly leasesLapsed: number;
+}
+
+/** A follower dies, and only its agents reconnect. */
+export interface Move {
+  readonly agents: number;
+  readonly confirmedMs: number;
   readonly leasesLapsed: number;
 }
 
@@ -82,6 +94,7 @@ export interface AgentsData {
   readonly views: Readonly<Record<"alone" | "loaded", ViewTimes>>;
   readonly commits: { readonly inFlight: number } & Readonly<Record<"with" | "without", readonly CommitRound[]>>;
   readonly detection: Detection;
+  readonly move: Move;
   readonly storm: Storm;
   readonly inProcess: readonly InProcessStep[];
 }

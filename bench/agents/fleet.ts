@@ -9,10 +9,10 @@ import type { Stored } from "@aether/core/kernel/world";
 import { makeKey, makeToken } from "@aether/node/agent/keys";
 import { openStreamClient, type StreamClient } from "@aether/node/client/stream-client";
 import { clientTls, type TlsMaterial } from "@aether/node/identity/tls";
-import { eventually } from "@aether/node/testing/cluster-harness";
 import { joinTestAgent } from "@aether/node/testing/test-agent";
 import type { AetherCluster } from "../aether-cluster.ts";
 import { ask } from "../member-http.ts";
+import { pause } from "../stage.ts";
 import { Box } from "./box.ts";
 import type { AgentsData } from "./figures.ts";
 import { inParallel, spentOn } from "./meters.ts";
@@ -58,7 +58,8 @@ export class Fleet {
   /** Waits until all have a session, elsewhere than at `dead`, and a lease for a heartbeat that they sent after `since`. */
   async confirmed(since: number, dead?: string): Promise<void> {
     const holds = (box: Box): boolean => box.leaseUntil > since + leaseMs && box.member !== null && box.member !== dead;
-    await eventually("all agents are confirmed", 60_000, () => this.boxes.every(holds) || undefined);
+    for (const until = performance.now() + 60_000; !this.boxes.every(holds); await pause(200))
+      if (performance.now() > until) throw new Error("not all agents are confirmed within a minute");
   }
 
   /** Closes the sockets of the last ones without a word, as SIGKILL does. */

@@ -11,6 +11,7 @@ const detection = { suspectedMs: [10_000], lostMs: [] };
 const idle = (agents: number, cpu: number) => ({
   agents,
   cpu: [cpu],
+  quietCpu: 2,
   residentMiB: [100 + agents / 50],
   sessions: [agents],
   entries: 0,
@@ -25,11 +26,14 @@ const good: AgentsData = {
   views: { alone: times, loaded: times },
   commits: { inFlight: 64, with: [round], without: [round] },
   detection,
+  move: { agents: 1_667, confirmedMs: 6_000, leasesLapsed: 0 },
   storm: {
     ...detection,
     agents: 5_000,
     dials: {},
     loadStallMs: 9,
+    loadCpu: 90,
+    membersCpu: [40, 40],
     elections: 1,
     firstCommitMs: 900,
     slowestCommitMs: 50,

@@ -12,11 +12,13 @@ function atMost(what: string, value: number, limit: number, unit: string): Targe
 }
 
 /** The cost of one agent in the largest fleet, relative to that in the next smaller one. */
-function growth(idle: readonly IdleStep[], key: "cpu" | "residentMiB"): number {
-  const each = (step: IdleStep | undefined): number =>
-    step === undefined ? Number.NaN : (sum(step[key]) - sum(idle[0]?.[key] ?? [])) / step.agents;
+function growth(idle: readonly IdleStep[], added: (step: IdleStep) => number): number {
+  const each = (step: IdleStep | undefined): number => (step === undefined ? Number.NaN : added(step) / step.agents);
   return each(idle.at(-2)) > 0 ? each(idle.at(-1)) / each(idle.at(-2)) : Number.NaN;
 }
+
+/** Not against the step without agents: a member's own idle CPU drifts, as its code is compiled, by as much as 1,000 agents add. */
+const addedCpu = ({ cpu, quietCpu }: IdleStep): number => sum(cpu) - (quietCpu ?? Number.NaN);
 
 export function agentGoals({ floor, member, idle, views, commits, storm, inProcess }: AgentsData): readonly TargetRow[] {
   const withAgents = (key: keyof CommitRound): number =>
@@ -24,6 +26,7 @@ export function agentGoals({ floor, member, idle, views, commits, storm, inProce
   const sizes = (steps: readonly { readonly agents: number }[]): string =>
     `at ${whole(steps.at(-1)?.agents ?? 0)} against ${whole(steps[0]?.agents ?? 0)}`;
   const cpuEach = inProcess.map(({ cpu, agents }) => cpu / agents);
+  const addedMiB = (step: IdleStep): number => sum(step.residentMiB) - sum(idle[0]!.residentMiB);
   const largest = idle.at(-1)!;
   return [
     atMost("time for all handshakes, against the floor", floor.handshakesPerSecond / member.handshakesPerSecond, 1.3, "×"),
@@ -32,8 +35,8 @@ export function agentGoals({ floor, member, idle, views, commits, storm, inProce
     atMost("CPU of sessions, against the floor with sparse traffic", member.cpu / floor.sparseCpu, 1.3, "×"),
     atMost(`the leader's whole CPU with ${whole(largest.agents)} idle agents`, largest.cpu[0]!, 10, " % of a core"),
     atMost("single change to view, p99", views.alone.fromSubmission.p99, 50, " ms"),
-    atMost(`CPU per agent ${sizes(idle.slice(-2))}`, growth(idle, "cpu"), 1, "×"),
-    atMost(`memory per agent ${sizes(idle.slice(-2))}`, growth(idle, "residentMiB"), 1, "×"),
+    atMost(`CPU per agent ${sizes(idle.slice(-2))}`, growth(idle, addedCpu), 1, "×"),
+    atMost(`memory per agent ${sizes(idle.slice(-2))}`, growth(idle, addedMiB), 1, "×"),
     atMost(`CPU per agent ${sizes(inProcess)}, in process`, cpuEach.at(-1)! / cpuEach[0]!, 1, "×"),
     atMost("commit rate lost to agents", Math.max(0, 100 * (1 - withAgents("perSecond"))), 5, " %"),
     atMost("commit p99 with agents against without", withAgents("p99"), 1.05, "×"),

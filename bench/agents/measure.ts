@@ -2,15 +2,17 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { beatMs } from "@aether/core/agent-protocol/times";
+import { beatMs, relayMs } from "@aether/core/agent-protocol/times";
 import { daemonNodeOptions } from "@aether/node/process/node-options";
 import { readOpenFilesMax } from "@aether/node/process/usage";
 import { freePort } from "@aether/node/testing/cluster-harness";
 import type { BenchCluster } from "../load.ts";
 import { residentMiB } from "../process-costs.ts";
-import { say, type Stage } from "../stage.ts";
-import { detection, storm, victims } from "./failures.ts";
+import { pause, say, type Stage } from "../stage.ts";
+import { sum } from "../statistics.ts";
+import { detection, followerDeath, storm, victims } from "./failures.ts";
 import type { AgentsData, CommitRound, IdleStep, InProcessStep } from "./figures.ts";
+import { withoutHeartbeats } from "./fleet-timers.ts";
 import { Fleet } from "./fleet.ts";
 import { cpuDuring, inspectArguments, spentOn, type Window } from "./meters.ts";
 import { sample } from "./sample.ts";
@@ -22,10 +24,11 @@ const plans = {
   full: {
     window: { settleMs: beatMs + 1_000, ms: 2 * beatMs },
     until: "lost",
-    inProcess: [5_000, 10_000, 20_000],
-    heartbeats: 120_000,
+    inProcess: [5_000, 20_000],
+    repeats: 3,
+    heartbeats: 80_000,
   },
-  quick: { window: { settleMs: 0, ms: 1_000 }, until: "suspected", inProcess: [1_000, 5_000], heartbeats: 20_000 },
+  quick: { window: { settleMs: 0, ms: 1_000 }, until: "suspected", inProcess: [1_000, 5_000], repeats: 1, heartbeats: 20_000 },
 } as const;
 const inFlight = 64;
 
@@ -40,9 +43,12 @@ export async function measureAgents(stage: Stage): Promise<AgentsData> {
   const real = await overSockets(stage, fleet, inspectorPorts).finally(() => fleet.stop());
   await stage.end(cluster);
   const plan = plans[quick ? "quick" : "full"];
-  const inProcess: InProcessStep[] = [];
-  for (const count of plan.inProcess)
-    inProcess.push(await step(`${count} agents in process`, inProcessStep(count, plan.heartbeats)));
+  const runs: InProcessStep[] = [];
+  for (let n = 0; n < plan.repeats; n++)
+    for (const count of plan.inProcess)
+      runs.push(await step(`${count} agents in process`, inProcessStep(count, plan.heartbeats)));
+  const byCpu = runs.toSorted((a, b) => a.cpu - b.cpu);
+  const inProcess = plan.inProcess.map((count) => byCpu.filter((run) => run.agents === count)[Math.floor(plan.repeats / 2)]!);
   return { ...real, inProcess };
 }
 
@@ -55,16 +61,22 @@ async function overSockets(
   const { window, until } = plans[quick ? "quick" : "full"];
   // The row by which a restarted member shows that it serves.
   await fleet.cluster.load({ inFlight: 1, total: 1, warm: 0 });
-  const idle = [await step("no agents", idleStep(fleet, window))];
+  const idle = [await step("no agents", idleStep(fleet, window, false))];
   const batches: AgentsData["joins"][] = [];
-  for (const size of [...[100, 1_000].filter((each) => each < agents), agents]) {
+  const sizes = [...[100, 1_000].filter((each) => each < agents), agents];
+  for (const size of sizes) {
     batches.push(await step(`joins up to ${size}`, fleet.add(size - fleet.boxes.length)));
-    idle.push(await step(`${size} idle agents`, idleStep(fleet, window)));
+    idle.push(await step(`${size} idle agents`, idleStep(fleet, window, sizes.slice(-2).includes(size))));
   }
   await fleet.add(2 * victims);
   const sessions = Math.floor(0.4 * agents);
   const floor = await step(`${sessions} sessions at the floor`, floorCosts(fleet.cluster.harness, sessions, window));
-  const member = await step(`${sessions} sessions at one member`, memberCosts(fleet, inspectorPorts, sessions, window));
+  const follower = ((await fleet.cluster.leader()) + 1) % fleet.addresses.length;
+  const move = await step("a follower dies", followerDeath(fleet, follower));
+  const member = await step(
+    `${sessions} sessions at one member`,
+    memberCosts(fleet, follower, inspectorPorts[follower]!, sessions, window),
+  );
   const underLoad = async (): Promise<Pick<AgentsData, "views" | "commits">> => ({
     views: {
       alone: await step("single changes", viewTimes(fleet, 50, window.ms)),
@@ -80,6 +92,7 @@ async function overSockets(
     sessions,
     floor,
     member,
+    move,
     ...loaded,
     detection: detected,
     storm: await step("the storm", storm(fleet, until)),
@@ -96,13 +109,16 @@ async function step<T>(what: string, work: Promise<T>): Promise<T> {
   return figures;
 }
 
-async function idleStep(fleet: Fleet, window: Window): Promise<IdleStep> {
+async function idleStep(fleet: Fleet, window: Window, alsoQuiet: boolean): Promise<IdleStep> {
   const { place, applied } = await fleet.leader();
   const leaderFirst = <T>(all: readonly T[]): T[] => [...all.slice(place), ...all.slice(0, place)];
   const pids = leaderFirst(fleet.cluster.pids);
+  const cpuOfAll = (during: Window): Promise<number[]> => Promise.all(pids.map((pid) => cpuDuring(pid, during)));
+  const quiet = { settleMs: 1.3 * relayMs, ms: 0.4 * window.ms };
   return {
     agents: fleet.boxes.length,
-    cpu: await Promise.all(pids.map((pid) => cpuDuring(pid, window))),
+    cpu: await cpuOfAll(window),
+    quietCpu: alsoQuiet ? sum(await withoutHeartbeats(() => cpuOfAll(quiet))) : null,
     residentMiB: pids.map(residentMiB),
     sessions: leaderFirst(fleet.addresses).map((address) => fleet.boxes.filter(({ member }) => member === address).length),
     entries: (await fleet.leader()).applied - applied,
@@ -112,16 +128,18 @@ async function idleStep(fleet: Fleet, window: Window): Promise<IdleStep> {
 async function commits(stage: Stage, withAgents: BenchCluster): Promise<AgentsData["commits"]> {
   const { rounds, seconds, quick } = stage.options;
   const clusters = { with: withAgents, without: await stage.aether(undefined, undefined, true) };
-  const warmUp = { inFlight, total: quick ? 2_000 : 40_000 };
+  const warmUp = { inFlight, total: quick ? 2_000 : 30_000 };
   await clusters.with.load(warmUp);
   const total = Math.ceil((await clusters.without.load(warmUp)).perSecond * seconds);
   const measured = { with: new Array<CommitRound>(), without: new Array<CommitRound>() };
-  const sides = ["with", "without"] as const;
+  const measure = async (side: keyof typeof clusters): Promise<void> => {
+    const { result, cpuMs } = await spentOn(clusters[side].pids, () => clusters[side].load({ inFlight, total }));
+    measured[side].push({ perSecond: result.perSecond, p99: result.p99, cpuMs: (1_000 * cpuMs) / result.count });
+  };
   for (let round = 0; round < rounds; round++) {
-    for (const side of round % 2 === 0 ? sides : sides.toReversed()) {
-      const { result, cpuMs } = await spentOn(clusters[side].pids, () => clusters[side].load({ inFlight, total }));
-      measured[side].push({ perSecond: result.perSecond, p99: result.p99, cpuMs: (1_000 * cpuMs) / result.count });
-    }
+    await withoutHeartbeats(() => measure("without"));
+    // Each agent sends a heartbeat before they are held again.
+    await Promise.all([pause(beatMs), pause(relayMs).then(() => measure("with"))]);
   }
   await stage.end(clusters.without);
   return { inFlight, ...measured };

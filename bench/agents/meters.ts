@@ -37,7 +37,11 @@ export async function spentOn<T>(
 /** Percent of a core. */
 export async function cpuDuring(pid: number, window: Window): Promise<number> {
   await pause(window.settleMs);
-  const { ms, cpuMs } = await spentOn([pid], () => pause(window.ms));
+  return cpuUntil(pid, pause(window.ms));
+}
+
+export async function cpuUntil(pid: number, end: Promise<unknown>): Promise<number> {
+  const { ms, cpuMs } = await spentOn([pid], () => end);
   return (100 * cpuMs) / ms;
 }
 

@@ -9,7 +9,7 @@ import { agentGoals } from "./goals.ts";
 export const agentsBlock = (data: AgentsData): string =>
   [
     targetsTable(agentGoals(data)),
-    ...[joins, idle, sessions, views, commits, storm, detection, inProcess].map((block) => block(data)),
+    ...[joins, idle, sessions, views, commits, move, storm, detection, inProcess].map((block) => block(data)),
   ].join("\n\n");
 
 const tenths = (value: number): string => fixed(value, 1);
@@ -23,11 +23,12 @@ const joins = ({ joins: { count, perSecond, cpuMs }, telemetryBytes }: AgentsDat
 
 const idle = (data: AgentsData): string =>
   markdown([
-    ["idle agents", "sessions, leader / others", "% of a core", "resident MiB", "log entries"],
+    ["idle agents", "sessions, leader / others", "% of a core", "all three, heartbeats held", "resident MiB", "log entries"],
     ...data.idle.map((step) => [
       whole(step.agents),
       step.sessions.map(whole).join(" / "),
       step.cpu.map(tenths).join(" / "),
+      step.quietCpu === null ? "" : tenths(step.quietCpu),
       step.residentMiB.map(whole).join(" / "),
       step.entries,
     ]),
@@ -73,6 +74,9 @@ const commits = ({ commits: rounds }: AgentsData): string =>
     }),
   ]);
 
+const move = ({ move: { agents, confirmedMs, leasesLapsed } }: AgentsData): string =>
+  `A follower dies: its ${whole(agents)} agents are confirmed elsewhere after ${seconds(confirmedMs)}, and ${whole(leasesLapsed)} leases lapse.`;
+
 const storm = ({ storm: s }: AgentsData): string =>
   markdown([
     [`the leader dies, and ${whole(s.agents)} agents reconnect`, ""],
@@ -81,6 +85,7 @@ const storm = ({ storm: s }: AgentsData): string =>
     ["slowest commit from then on", `${whole(s.slowestCommitMs)} ms`],
     ...Object.entries(s.dials).map(([why, count]) => [`dials after "${why}"`, whole(count)]),
     ["longest stall of the process that holds the agents", `${whole(s.loadStallMs)} ms`],
+    ["% of a core: that process / the two members", [s.loadCpu, ...s.membersCpu].map(whole).join(" / ")],
     ["all agents confirmed after", s.confirmedMs === null ? "**more than a minute**" : seconds(s.confirmedMs)],
     ["live agents suspected", whole(s.wronglySuspected)],
     ["agents whose lease lapsed", whole(s.leasesLapsed)],
