@@ -2,6 +2,7 @@
 import { boxCommands } from "./agent/box-commands.ts";
 import { agentCommands } from "./agent/commands.ts";
 import { tokenCommands } from "./agent-token/commands.ts";
+import { artifactCommands } from "./artifact/commands.ts";
 import { backupCommands } from "./backup/commands.ts";
 import { cloudCommands } from "./cloud/commands.ts";
 import { clusterCommands } from "./cluster/commands.ts";
@@ -24,6 +25,7 @@ export const groups: readonly Group[] = [
   { path: ["agent", "token"], summary: "Tokens that let boxes join" },
   { path: ["settings"], summary: "Versioned values, replicated to every member" },
   { path: ["thresholds"], summary: "Warning and critical levels for alerts" },
+  { path: ["artifact"], summary: "Programs and images that workloads run from" },
   { path: ["backup"], summary: "Back up the cluster's state to git, and restore it" },
   { path: ["cloud"], summary: "Check cloud accounts and find forgotten machines" },
   { path: ["host"], summary: "Your own machines" },
@@ -91,6 +93,7 @@ export const commands: readonly CommandSpec[] = [
   ...boxCommands,
   ...hostCommands,
   ...settingCommands,
+  ...artifactCommands,
   ...backupCommands,
   ...logCommands,
   ...otherCommands,

@@ -1,6 +1,7 @@
 /** Everything Aether knows: a noun is a folder here and one line below. */
 import { agent } from "./agent/agent.ts";
 import { agentToken } from "./agent-token/agent-token.ts";
+import { artifact } from "./artifact/artifact.ts";
 import { backup } from "./backup-job/backup.ts";
 import { cluster } from "./cluster-rules/cluster.ts";
 import { generation } from "./generation/generation.ts";
@@ -27,6 +28,7 @@ const nouns: readonly Noun[] = [
   agentToken,
   agent,
   generation,
+  artifact,
 ];
 
 export const registry: Registry = makeRegistry([

@@ -87,6 +87,17 @@ export const apiPaths = {
     get: "/v1/generation",
     settle: "/v1/generation/settle",
   },
+  artifacts: {
+    list: "/v1/artifacts",
+    get: (reference: string) => `/v1/artifacts/${encode(reference)}`,
+    remove: (reference: string) => `/v1/artifacts/${encode(reference)}`,
+    copies: (digest: string) => `/v1/artifacts/${encode(digest)}/copies`,
+    upload: (digest: string) => `/v1/artifacts/${encode(digest)}/upload`,
+    append: (digest: string) => `/v1/artifacts/${encode(digest)}/bytes`,
+    download: (digest: string) => `/v1/artifacts/${encode(digest)}/bytes`,
+    held: "/v1/peer/artifacts",
+    hold: (digest: string) => `/v1/peer/artifacts/${encode(digest)}`,
+  },
   log: {
     history: (noun: string, id: string) => `/v1/history/${encode(noun)}/${encode(id)}`,
     audit: "/v1/audit",

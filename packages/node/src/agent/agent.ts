@@ -67,6 +67,12 @@ export class Agent {
     return { member: this.#uplink.member, fault: this.#uplink.fault };
   }
 
+  /** What a connection beside the session needs. */
+  get access(): Pick<AgentIdentity, "ca" | "certificate" | "addresses"> {
+    const { identity, view } = this.#told;
+    return { ca: identity.ca, certificate: identity.certificate, addresses: dialAddresses(identity.addresses, view) };
+  }
+
   start(): void {
     if (this.#stored.identity.ended === undefined) this.#uplink.start();
     this.#act();

@@ -14,8 +14,7 @@ import { systemClock } from "@aether/raft/driver/system-clock";
 import { BackupReader } from "@aether/store/backup/backup-reader";
 import { BackupWriter } from "@aether/store/backup/backup-writer";
 import { consolidate } from "@aether/store/git/consolidate";
-import { push, type Pushed, type PushOptions } from "@aether/store/git/remote";
-import type { Repository } from "@aether/store/git/repository";
+import { push, type Pushed, type Remote } from "@aether/store/git/remote";
 import { cutHistory } from "@aether/store/git/shallow";
 import { ownPace } from "@aether/store/pace";
 import type { Answer, EventStore } from "@aether/store/types";
@@ -92,7 +91,7 @@ export function openBackups(p: BackupServiceParts): BackupService {
     remote: settings.remote,
     dir: home.dir,
     store,
-    push: async (how) => pushTo(await home.repository(), p, { ...how, signal: ending.signal }),
+    push: async (how) => push(await home.repository(), remoteOf(p), { ...how, pace: ownPace(), signal: ending.signal }),
     submit: anywhere,
     log,
     now: () => performance.now(),
@@ -210,10 +209,10 @@ function copiesOf({ node, store, peers }: BackupServiceParts): readonly PeerCopy
   );
 }
 
-function pushTo(repository: Repository, { settings, token }: BackupServiceParts, how: PushOptions): Promise<Pushed> {
+/** The remote of these settings, with its credentials. */
+export function remoteOf({ settings, token }: Pick<BackupServiceParts, "settings" | "token">): Remote {
   const credentials = token === null ? null : { user: settings.remoteUser, token };
-  const remote = { url: settings.remote ?? "", credentials, ca: settings.remoteCa };
-  return push(repository, remote, { ...how, pace: ownPace() });
+  return { url: settings.remote ?? "", credentials, ca: settings.remoteCa };
 }
 
 /** Cuts off what is older than what is kept, as long as the remote does not wait for it. Call in the home's `exclusive`. */

@@ -16,6 +16,8 @@ export interface ControllerPorts
   readonly backups: BackupPort;
   /** Judges the silence of agents (sessions/liveness.ts). */
   readonly liveness: NodeController;
+  /** They move files and write no entries, so the simulator has none. */
+  readonly artifacts?: readonly NodeController[];
 }
 
 export function startControllers(ports: ControllerPorts): Runner {
@@ -26,6 +28,7 @@ export function startControllers(ports: ControllerPorts): Runner {
     ...backupControllers(p.backups),
     refusalController(p),
     p.liveness,
+    ...(p.artifacts ?? []),
     ...p.registry.nouns.flatMap(({ controller }) => (controller === undefined ? [] : [fromPure(controller)])),
   ];
   return new Runner(controllers, p);

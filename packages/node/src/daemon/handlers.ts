@@ -3,6 +3,7 @@ import { allRoutes } from "@aether/core/api/routes";
 import { gatherStatuses } from "../member/peer-status.ts";
 import { memberMetrics } from "../metrics/member-metrics.ts";
 import { agentHandlers } from "../server/agent-handlers.ts";
+import { artifactHandlers } from "../server/artifact-handlers.ts";
 import { backupHandlers } from "../server/backup-handlers.ts";
 import { declaredHandlers } from "../server/declared-handlers.ts";
 import { provide, type Handler } from "../server/handler.ts";
@@ -26,6 +27,7 @@ export const daemonHandlers = (): Handler<Aetherd>[] => [
   ...whileRunning(declaredHandlers(allRoutes), (s) => s.operations),
   ...whileRunning(logHandlers(), (s) => s.operations),
   ...whileRunning(backupHandlers(), (s) => s.operations),
+  ...whileRunning(artifactHandlers, (s) => s.artifacts),
   ...whileRunning(operatorHandlers, (s, d) => ({ ...s.operations, authority: () => d.tls.authority() })),
   ...whileRunning(agentHandlers, (s) => ({ ...s.operations, agents: s.agents })),
   ...whileRunning(upgradeHandlers, upgradeParts),

@@ -3,11 +3,14 @@ import { randomUUID } from "node:crypto";
 import { registry } from "@aether/core/registry";
 import { systemClock } from "@aether/raft/driver/system-clock";
 import type { EventStore } from "@aether/store/types";
+import { artifactControllers } from "../artifacts/controllers.ts";
+import { artifactsForAgents } from "../artifacts/serve.ts";
+import { ArtifactService } from "../artifacts/service.ts";
 import type { BackupDeps } from "../backup/operations.ts";
 import { makePeerRepositories } from "../backup/peer-repository.ts";
 import { makeChangingBackups, type ChangingBackups } from "../backup/changing-service.ts";
 import { moveRepository } from "../backup/move-repository.ts";
-import { repositoryFolder, openBackups } from "../backup/service.ts";
+import { repositoryFolder, openBackups, remoteOf } from "../backup/service.ts";
 import type { PeerTransport } from "../transport/peer-transport.ts";
 import { clientTls } from "../identity/tls.ts";
 import { handOver } from "../controllers/handover.ts";
@@ -30,6 +33,7 @@ import { version } from "../process/version.ts";
 
 export interface Services {
   readonly member: RunningMember<PeerTransport>;
+  readonly artifacts: ArtifactService;
   readonly operations: BackupDeps;
   readonly streams: StreamDeps;
   readonly agents: AgentService;
@@ -51,8 +55,15 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   let heard: readonly PeerStatus[] = [];
   const stopRounds = roundsOf(d, member, (statuses) => (heard = statuses));
   const backups = backupsOf(d, store, gateway);
-  const agents = agentsOf(d, member, gateway);
-  const controllers = controllersOf(d, member, { gateway, backups, liveness: agents.liveness, heard: () => heard });
+  const artifacts = artifactsOf(d, store, gateway, backups);
+  const agents = agentsOf(d, member, gateway, artifacts);
+  const controllers = controllersOf(d, member, {
+    gateway,
+    backups,
+    liveness: agents.liveness,
+    artifacts: artifactControllers(artifacts),
+    heard: () => heard,
+  });
   const unfollowAddresses = followAddresses(d, member, gateway);
   const unfollow = followConfiguration(d, store, backups);
   const leader = () => leaderOf(d, store);
@@ -63,6 +74,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     agents.stop();
     unfollow();
     unfollowAddresses();
+    artifacts.stop();
     await controllers.stop();
     await backups.stop();
     stopRounds();
@@ -71,6 +83,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   };
   return {
     member,
+    artifacts,
     agents,
     operations: {
       node: node.name,
@@ -155,6 +168,25 @@ function backupsOf(d: Aetherd, store: EventStore, gateway: Gateway): ChangingBac
   });
 }
 
+function artifactsOf(d: Aetherd, store: EventStore, gateway: Gateway, backups: ChangingBackups): ArtifactService {
+  const { cluster, node, dataDir } = d.configuration;
+  return new ArtifactService({
+    node: node.name,
+    dataDir,
+    registry,
+    store,
+    gateway,
+    tls: clientTls(d.tls, { clusterId: cluster.id }),
+    log: d.log,
+    clock: d.clock.now,
+    addressOf: (id) => d.dialAddressOf(store, id),
+    backups: () => {
+      const { settings, home } = backups.current;
+      return { dir: home.dir, remote: settings.remote === null ? null : remoteOf({ settings, token: d.settings.token }) };
+    },
+  });
+}
+
 /** Tells where this member is, and believes the others: an entry may be older than what a member that is connected says of itself. */
 function followAddresses(d: Aetherd, { member, store, transport }: RunningMember<PeerTransport>, gateway: Gateway): () => void {
   const { node, advertise } = d.configuration;
@@ -189,13 +221,19 @@ function followConfiguration({ configuration, settings }: Aetherd, store: EventS
   };
 }
 
-function agentsOf(d: Aetherd, { member, store }: RunningMember<PeerTransport>, gateway: Gateway): AgentService {
+function agentsOf(
+  d: Aetherd,
+  { member, store }: RunningMember<PeerTransport>,
+  gateway: Gateway,
+  artifacts: ArtifactService,
+): AgentService {
   const { cluster, node, listen } = d.configuration;
   return new AgentService({
     clusterId: cluster.id,
     node: node.name,
     member,
     listen,
+    serveArtifact: artifactsForAgents(artifacts, cluster.id),
     registry,
     store,
     gateway,
@@ -211,7 +249,7 @@ function agentsOf(d: Aetherd, { member, store }: RunningMember<PeerTransport>, g
 function controllersOf(
   d: Aetherd,
   member: RunningMember<PeerTransport>,
-  ports: Pick<ControllerPorts, "gateway" | "backups" | "liveness" | "heard">,
+  ports: Pick<ControllerPorts, "gateway" | "backups" | "liveness" | "artifacts" | "heard">,
 ): Runner {
   const { configuration, settings, dialAt } = d;
   const { cluster, node } = d.configuration;

@@ -1,11 +1,12 @@
 /** A member's port for agents. Unlike the API's, it lets in a box without a certificate, or with an outdated one: the hub limits what they can do. */
 import { X509Certificate, type KeyObject } from "node:crypto";
 import { once } from "node:events";
-import { createServer as createHttpServer } from "node:http";
+import { createServer as createHttpServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer, type Socket } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import { sessionAlpn, sessionPath } from "@aether/core/agent-protocol/endpoint";
 import { agentFrameBytesMax, memberFrameBytesMax, type Link } from "@aether/core/agent-protocol/frames";
+import { agentArtifactsPath } from "@aether/core/artifact/names";
 import { systemClock } from "@aether/raft/driver/system-clock";
 import { WebSocketServer, type WebSocket } from "ws";
 import { isRefusal, readIdentity, type RefusalReason } from "../identity/certificate-identity.ts";
@@ -15,6 +16,8 @@ import { HandshakeQueue } from "./handshake-queue.ts";
 import type { Hub } from "./hub.ts";
 import type { AgentCertificate, SessionPorts } from "./ports.ts";
 
+export type ServeArtifact = (agent: AgentCertificate, request: IncomingMessage, response: ServerResponse) => void;
+
 export interface ListenerOptions {
   readonly host: string;
   readonly port: number;
@@ -23,6 +26,7 @@ export interface ListenerOptions {
   readonly hub: Pick<Hub, "accept">;
   readonly connectionsMax: number;
   readonly onFull: () => void;
+  readonly serveArtifact?: ServeArtifact;
   readonly onRefused: SessionPorts["onRefused"];
 }
 
@@ -72,9 +76,16 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
     maxPayload: agentFrameBytesMax,
   });
   const awaited = new WeakMap<object, (websocket: WebSocket) => void>();
-  const http = createHttpServer({ maxHeaderSize: 4_096 }, (_request, response) =>
-    response.writeHead(426, { connection: "close" }).end("This port is for agents.\n"),
-  );
+  const known = new WeakMap<object, { readonly certificate: AgentCertificate; readonly timer: NodeJS.Timeout }>();
+  const http = createHttpServer({ maxHeaderSize: 4_096 }, (request, response) => {
+    const agent = request.method === "GET" && request.url?.startsWith(agentArtifactsPath) ? known.get(request.socket) : undefined;
+    known.delete(request.socket);
+    response.setHeader("connection", "close");
+    if (agent === undefined || o.serveArtifact === undefined)
+      return void response.writeHead(426).end("This port is for agents.\n");
+    clearTimeout(agent.timer);
+    o.serveArtifact(agent.certificate, request, response);
+  });
   http.on("upgrade", (request, socket, head) => {
     const accept = awaited.get(socket);
     awaited.delete(socket);
@@ -96,6 +107,7 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
       websocket.on("message", (data: Buffer, isBinary) => isBinary || accepted.onFrame(data.toString()));
       websocket.on("error", () => websocket.terminate()).once("close", () => accepted.onClose());
     });
+    if (certificate !== null) known.set(socket, { certificate, timer });
     http.emit("connection", socket);
   };
 }

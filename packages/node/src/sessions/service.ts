@@ -10,7 +10,7 @@ import { makePeerHttp, type PeerHttp } from "../member/peer-http.ts";
 import { readOpenFilesMax } from "../process/usage.ts";
 import { keepAuthority } from "./authority.ts";
 import { Hub } from "./hub.ts";
-import { listenForAgents } from "./listener.ts";
+import { listenForAgents, type ServeArtifact } from "./listener.ts";
 import { Liveness } from "./liveness.ts";
 import type { Confirmation, Heard, SessionPorts } from "./ports.ts";
 import type { Question, Reply } from "./questions.ts";
@@ -19,6 +19,7 @@ import { sharedBarrier } from "./shared-barrier.ts";
 export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "tellLeader" | "authority"> {
   readonly store: EventStore;
   readonly member: number;
+  readonly serveArtifact: ServeArtifact;
   /** Of the member's API. */
   readonly listen: HostPort;
   readonly tls: TlsMaterial & { authority(): Promise<ClusterCa> };
@@ -128,6 +129,7 @@ export class AgentService {
         hub: this.hub,
         connectionsMax: max,
         onFull,
+        serveArtifact: this.#p.serveArtifact,
         onRefused,
       });
       this.fault = null;

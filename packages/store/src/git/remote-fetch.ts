@@ -3,7 +3,8 @@ import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import { withFile } from "../file-folder.ts";
 import { indexPack } from "./index-pack.ts";
-import { chosenOf, flush, pktLine, PktReader, ProtocolFault } from "./pkt-line.ts";
+import type { Oid } from "./object.ts";
+import { type Advertisement, chosenOf, flush, pktLine, PktReader, ProtocolFault } from "./pkt-line.ts";
 import { Refused } from "./remote-faults.ts";
 import { branch, Repository } from "./repository.ts";
 import { firstBand, Said } from "./side-band.ts";
@@ -28,12 +29,23 @@ export async function cloneHttp(asked: HttpRemote, dir: string, transfer: Transf
   const repository = await Repository.create(dir);
   const before = await repository.head();
   if (before === head) return repository;
-  const body = Buffer.from(`${pktLine(`want ${head} ${chosenOf(advertised, wanted)}\n`)}${flush}${pktLine("done\n")}`);
-  const request = { body: Readable.from([body]), length: body.length };
-  await callService(remote, service, request, (_, answer) => receive(repository, answer, transfer));
+  await fetchCommit(remote, advertised, head, repository, transfer);
   if (shallow.length > 0) await repository.setBoundary(shallow);
   await repository.moveHead(before, head);
   return repository;
+}
+
+/** An advertised commit and all that it needs, as one more pack. */
+export async function fetchCommit(
+  remote: HttpRemote,
+  advertised: Advertisement,
+  commit: Oid,
+  repository: Repository,
+  transfer: Transfer,
+): Promise<void> {
+  const body = Buffer.from(`${pktLine(`want ${commit} ${chosenOf(advertised, wanted)}\n`)}${flush}${pktLine("done\n")}`);
+  const request = { body: Readable.from([body]), length: body.length };
+  await callService(remote, service, request, (_, answer) => receive(repository, answer, transfer));
 }
 
 async function receive({ packFolder }: Repository, answer: AsyncIterable<Uint8Array>, transfer: Transfer): Promise<void> {

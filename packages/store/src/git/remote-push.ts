@@ -62,6 +62,18 @@ export async function pushHttp(
   }
 }
 
+/** Makes a ref beside the branch. `pack`, in pieces, holds all that the commit needs. */
+export async function createRef(
+  remote: HttpRemote,
+  advertised: Advertisement,
+  ref: string,
+  { commit, pack }: { readonly commit: Oid; readonly pack: readonly Buffer[] },
+): Promise<void> {
+  const pieces = [Buffer.from(pktLine(`${nowhere} ${commit} ${ref}\0 ${chosenOf(advertised, wanted)}`) + flush), ...pack];
+  const request = { body: Readable.from(pieces), length: pieces.reduce((sum, { length }) => sum + length, 0) };
+  await callService(remote, service, request, (_, answer) => expectDone(answer, shown(remote.url), advertised, null, ref));
+}
+
 function commandsOf(advertised: Advertisement, from: Oid | null, to: Oid, { cut, copied }: Line): Buffer {
   const shallow = cut === null || copied !== null ? "" : pktLine(`shallow ${cut}`);
   const command = pktLine(`${from ?? nowhere} ${to} ${branch}\0 ${chosenOf(advertised, wanted)}`);
@@ -83,6 +95,7 @@ async function expectDone(
   where: string,
   { capabilities }: Advertisement,
   theirs: Oid | null,
+  ref = branch,
 ): Promise<void> {
   const said = new Said();
   const lines = new PktReader(capabilities.has("side-band-64k") ? dataBand(answer, said) : answer);
@@ -92,12 +105,12 @@ async function expectDone(
   const [unpacked = "", ...refs] = report;
   const more = said.text === "" ? "" : ` (${said.text})`;
   if (!unpacked.startsWith("unpack ")) throw new ProtocolFault(`${where} does not say how the push went${more}`);
-  const refusal = refs.find((line) => line.startsWith(`ng ${branch}`))?.slice(`ng ${branch} `.length);
+  const refusal = refs.find((line) => line.startsWith(`ng ${ref}`))?.slice(`ng ${ref} `.length);
   if (theirs !== null && /non-fast-forward|fetch first/.test(refusal ?? "")) throw new Diverged(where, theirs);
   if (unpacked !== "unpack ok") throw new Refused(`${where} could not take the pack: ${unpacked.slice("unpack ".length)}${more}`);
   if (refusal?.startsWith("shallow update") === true) throw new Refused(`${where} refuses the push: ${refusal}: ${cutOff}`);
   if (refusal !== undefined) throw new Refused(`${where} refuses the push: ${refusal}${more}`);
-  if (!refs.includes(`ok ${branch}`)) throw new ProtocolFault(`${where} does not say how the push went${more}`);
+  if (!refs.includes(`ok ${ref}`)) throw new ProtocolFault(`${where} does not say how the push went${more}`);
 }
 
 const cutOff =

@@ -113,6 +113,20 @@ export async function clone(
   throw new Error("a clone cannot diverge");
 }
 
+/** For other work at a remote. Rejects with an Error whose message holds no credentials. */
+export async function atRemote<T>(
+  remote: Remote,
+  options: RemoteOptions,
+  run: (place: string | HttpRemote, transfer: Transfer) => Promise<T>,
+): Promise<T> {
+  const done = await outcome(remote, options, async (place, transfer) => ({
+    ok: true as const,
+    value: await run(place, transfer),
+  }));
+  if (!done.ok) throw new Error(done.why);
+  return done.value;
+}
+
 /** What a disk says of a folder elsewhere is that folder's fault, unless it names a file of `ours`. */
 async function inFolder<T>(dir: string, run: () => Promise<T>, ours?: string): Promise<T> {
   try {

@@ -164,11 +164,17 @@ export class Repository {
   }
 
   /** The newest commit, null in an empty repository. */
-  async head(): Promise<Oid | null> {
-    const loose = await this.text(headsFolder, branchFile);
-    if (loose !== undefined) return oidIn(loose.trim(), branch);
+  head(): Promise<Oid | null> {
+    return this.ref(branch);
+  }
+
+  /** By its full name; null if there is none. */
+  async ref(name: string): Promise<Oid | null> {
+    const cut = name.lastIndexOf("/");
+    const loose = await this.text(name.slice(0, cut), name.slice(cut + 1));
+    if (loose !== undefined) return oidIn(loose.trim(), name);
     const packed = (await this.text("", "packed-refs")) ?? "";
-    const line = packed.split("\n").find((each) => each.endsWith(` ${branch}`));
+    const line = packed.split("\n").find((each) => each.endsWith(` ${name}`));
     return line === undefined ? null : oidIn(line.slice(0, line.indexOf(" ")), "packed-refs");
   }
 

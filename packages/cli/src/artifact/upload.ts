@@ -1,0 +1,30 @@
+import { shortDigest, tagText, tagWord } from "@aether/core/artifact/names";
+import { bytesText } from "../node/profile.ts";
+import { withAgents } from "../node/with-agents.ts";
+import type { Run } from "../shell/command.ts";
+import { exit, usage } from "../shell/failure.ts";
+import { printable } from "../shell/printable.ts";
+import { printResult } from "../shell/result.ts";
+import { uploadFile } from "./artifacts.ts";
+
+/** `aether artifact upload FILE`. */
+export const run: Run = async (call, shell) => {
+  const [name, version] = ["name", "version"].map((flag) => {
+    const word = call.text(flag);
+    if (word === undefined || tagWord.pattern.test(word)) return word;
+    throw usage(`--${flag} ${JSON.stringify(word)} is not possible`, `use ${tagWord.expected}`);
+  });
+  const done = await withAgents(call, shell, (connection) =>
+    uploadFile(connection, shell, call.arg("file"), { name, version, temporary: false }),
+  );
+  for (const { node, why } of done.copies)
+    if (why !== undefined) shell.err(`note: ${node} gets its copy later: ${printable(why)}\n`);
+  const holders = done.copies.filter(({ state }) => state === "held").map(({ node }) => node);
+  printResult(
+    call,
+    shell,
+    done,
+    `uploaded ${tagText(done)} (${bytesText(done.bytes)}, ${shortDigest(done.digest)}) to ${holders.join(", ")}`,
+  );
+  return exit.done;
+};

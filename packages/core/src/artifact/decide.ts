@@ -1,0 +1,64 @@
+/** The rules of artifacts. */
+import { reject, type Rejection } from "../kernel/command.ts";
+import type { World } from "../kernel/world.ts";
+import { DeleteArtifact, ExpireArtifact, TagArtifact } from "./commands.ts";
+import { ArtifactTagged, ArtifactUntagged, type NewTag, type Tag } from "./events.ts";
+import { noArtifact } from "./find.ts";
+import { shortDigest, tagText } from "./names.ts";
+import { artifacts, expiryOf, usersOf } from "./state.ts";
+
+const artifactsMax = 10_000;
+const tagsMax = 100;
+/** How long it counts that a quorum held the bytes. Members keep bytes without a row for much longer. */
+export const heldMs = 60_000;
+
+export const artifactRules = [
+  TagArtifact.decidedBy((world, { id, bytes, tag, by, heldAt }, { at }) => {
+    if (at - heldAt > heldMs) return reject("deadline", "the upload was not recorded in time", "run this again");
+    const refusal = tagRefusal(world, id, tag);
+    if (refusal !== null) return refusal;
+    const isKept = world.get(artifacts, id)?.row.tags.some((old) => !old.temporary && tagText(old) === tagText(tag)) === true;
+    // A file without a version of its own becomes the newest of its name again.
+    if (isKept && (tag.temporary || tag.version !== shortDigest(id))) return { events: [] };
+    return { events: [ArtifactTagged.of(id, { ...tag, uploaded: at, by, bytes })] };
+  }),
+  DeleteArtifact.decidedBy((world, { id, tag }) => {
+    const all = world.get(artifacts, id)?.row.tags ?? [];
+    const deleted = all.filter((one) => tag === undefined || tagText(one) === tag);
+    if (deleted.length === 0) return noArtifact(tag ?? id);
+    const left = all.filter((one) => !deleted.includes(one));
+    const [user, ...more] = usersOf(world, id);
+    if (left.length === 0 && user !== undefined)
+      return reject(
+        "conflict",
+        `artifact ${tag ?? shortDigest(id)} is used by workload ${user}${more.length > 0 ? ` and ${more.length} more` : ""}`,
+        `run it with another artifact, or: aether workload remove ${user} --purge`,
+      );
+    return { events: untagged(id, deleted), answer: { digest: id, deleted: deleted.map(tagText), left: left.map(tagText) } };
+  }),
+  ExpireArtifact.decidedBy((world, { id }, { at }) => {
+    const row = world.get(artifacts, id)?.row;
+    const isOver = row !== undefined && at >= (expiryOf(row) ?? Infinity) && usersOf(world, id).length === 0;
+    return { events: isOver ? untagged(id, row.tags) : [] };
+  }),
+];
+
+/** Why these bytes cannot have this tag, or null. An upload asks before it sends them. */
+export function tagRefusal(world: World, digest: string, tag: NewTag): Rejection | null {
+  const [owner] = world.by(artifacts, "tag", tagText(tag));
+  if (owner?.id === digest) return null;
+  if (owner !== undefined)
+    return reject(
+      "conflict",
+      `${tagText(tag)} exists with other content (${shortDigest(owner.id)}), and a version never changes`,
+      "choose another one with --version",
+    );
+  const row = world.get(artifacts, digest)?.row;
+  if (row === undefined ? world.count(artifacts) < artifactsMax : row.tags.length < tagsMax) return null;
+  const limit =
+    row === undefined ? `a cluster has at most ${artifactsMax} artifacts` : `the same content has at most ${tagsMax} versions`;
+  return reject("conflict", limit, "delete some; see: aether artifact list");
+}
+
+const untagged = (id: string, tags: readonly Tag[]) =>
+  tags.map(({ name, version }) => ArtifactUntagged.of(id, { name, version }));

@@ -1,0 +1,212 @@
+/** Artifacts on one disk, for agents and members. A file has its name only when it is whole, verified and synced (docs/internals/artifacts.md). */
+import { createHash } from "node:crypto";
+import { appendFile, chmod, mkdir, open, readdir, rename, rm, stat, statfs } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { digestPattern, hexOf, partBytes } from "@aether/core/artifact/names";
+
+/** Where an artifact can be read. `bytes` is the size of the whole, and `body` begins at `offset`. */
+export interface ArtifactSource {
+  readonly name: string;
+  open(offset: number): Promise<{ readonly bytes: number; readonly body: AsyncIterable<Uint8Array> }>;
+}
+
+export class NoRoom extends Error {}
+export class DigestMismatch extends Error {}
+
+export const verifiedMs = 86_400_000;
+const partKeptMs = 86_400_000;
+const reserveBytesMax = 2 * 2 ** 30;
+
+/** Call `verify`, `append`, `seal` and `download` inside {@link exclusive}. */
+export class ArtifactFolder {
+  readonly path: string;
+  readonly #now: () => number;
+  readonly #queues = new Map<string, Promise<unknown>>();
+  readonly #verified = new Map<string, { readonly stamp: string; readonly at: number }>();
+  readonly #unusedSince = new Map<string, number>();
+
+  constructor(parent: string, now = (): number => performance.now()) {
+    this.path = join(parent, "artifacts");
+    this.#now = now;
+  }
+
+  fileOf(digest: string): string {
+    if (!digestPattern.test(digest)) throw new RangeError(`${JSON.stringify(digest)} is no digest`);
+    return join(this.path, hexOf(digest));
+  }
+
+  /** The digests of the whole files. */
+  held = async (): Promise<string[]> => (await this.#list()).filter(({ isPart }) => !isPart).map(({ digest }) => digest);
+  sizeOf = async (digest: string): Promise<number | undefined> => (await stat(this.fileOf(digest)).catch(orMissing))?.size;
+  received = async (digest: string): Promise<number> => (await stat(this.#partOf(digest)).catch(orMissing))?.size ?? 0;
+  isBusy = (digest: string): boolean => this.#queues.has(digest);
+
+  /** One piece of work at a time for a digest. It counts as a use. */
+  exclusive<T>(digest: string, work: () => Promise<T>): Promise<T> {
+    const done: Promise<T> = (this.#queues.get(digest) ?? Promise.resolve()).then(work, work).finally(() => {
+      this.#unusedSince.delete(digest);
+      if (this.#queues.get(digest) === done) this.#queues.delete(digest);
+    });
+    this.#queues.set(digest, done);
+    return done;
+  }
+
+  /** Hashes the file, unless that was done within `ageMs` and it looks unchanged. A damaged one is deleted. */
+  async verify(digest: string, signal: AbortSignal, ageMs = verifiedMs): Promise<"sound" | "missing" | "damaged"> {
+    const file = this.fileOf(digest);
+    const stamp = await stampOf(file).catch(orMissing);
+    if (stamp === undefined) return "missing";
+    const last = this.#verified.get(digest);
+    if (last?.stamp === stamp && this.#now() - last.at < ageMs) return "sound";
+    return (await this.#keepIfSound(digest, file, signal)) ? "sound" : "damaged";
+  }
+
+  /** Rejects with {@link NoRoom} unless so many more bytes leave the disk's reserve free. */
+  async expectRoom(bytes: number): Promise<void> {
+    await mkdir(this.path, { recursive: true });
+    const { bavail, blocks, bsize } = await statfs(this.path);
+    const reserve = Math.min(reserveBytesMax, (blocks * bsize) / 10);
+    if (bavail * bsize - bytes >= reserve) return;
+    throw new NoRoom(
+      `no room in ${this.path}: ${mib(bytes)} are needed, ${mib(bavail * bsize)} are free, and ${mib(reserve)} stay in reserve`,
+    );
+  }
+
+  /** `left`: the bytes that the file lacks, these included. A part that cannot be finished gives its room back. */
+  async append(digest: string, part: Uint8Array, left: number): Promise<void> {
+    try {
+      await this.expectRoom(left);
+      await appendFile(this.#partOf(digest), part, { mode: 0o600, flush: true });
+    } catch (error) {
+      await rm(this.#partOf(digest), { force: true });
+      throw ["ENOSPC", "EDQUOT"].includes(codeOf(error)) ? new NoRoom(`no room in ${this.path}: the disk is full`) : error;
+    }
+  }
+
+  /** Makes the part the file, or deletes it and rejects with {@link DigestMismatch}. */
+  async seal(digest: string, signal: AbortSignal): Promise<void> {
+    const part = this.#partOf(digest);
+    if (!(await this.#keepIfSound(digest, part, signal)))
+      throw new DigestMismatch("the bytes do not match their SHA-256, and were discarded");
+    await chmod(part, 0o555);
+    await sync(part);
+    await rename(part, this.fileOf(digest));
+    await sync(this.path);
+    await sync(dirname(this.path));
+  }
+
+  /** Each source goes on where the last one broke off. Rejects with {@link NoRoom}, or with an AggregateError that names each one's fault. */
+  async download(digest: string, sources: readonly ArtifactSource[], signal: AbortSignal): Promise<void> {
+    const faults = new Map<string, Error>();
+    for (const source of sources) {
+      const isResumed = (await this.received(digest)) > 0;
+      try {
+        return await this.#copy(digest, source, signal).catch((error: unknown) => {
+          // The damage may have been in what was there before.
+          if (isResumed && error instanceof DigestMismatch) return this.#copy(digest, source, signal);
+          throw error;
+        });
+      } catch (error) {
+        if (error instanceof NoRoom || signal.aborted) throw error;
+        faults.set(source.name, error as Error);
+      }
+    }
+    const causes = [...faults].map(([name, { message }]) => `${name}: ${message}`);
+    throw new AggregateError(faults.values(), causes.join("; ") || "there is no other copy");
+  }
+
+  /** Deletes what has been neither wanted nor used since a call at least `graceMs` before `asOf`. */
+  async collect(isWanted: (digest: string) => boolean, graceMs: number, asOf = this.#now()): Promise<void> {
+    for (const { digest, isPart } of await this.#list()) {
+      const since = this.#unusedSince.get(digest);
+      if (isWanted(digest) || this.isBusy(digest)) this.#unusedSince.delete(digest);
+      else if (graceMs === 0 || asOf - (since ?? asOf) >= (isPart ? partKeptMs : graceMs)) {
+        this.#verified.delete(digest);
+        await this.exclusive(digest, () => rm(isPart ? this.#partOf(digest) : this.fileOf(digest), { force: true }));
+      } else this.#unusedSince.set(digest, since ?? this.#now());
+    }
+  }
+
+  async #copy(digest: string, source: ArtifactSource, signal: AbortSignal): Promise<void> {
+    let offset = await this.received(digest);
+    const { bytes, body } = await source.open(offset);
+    for await (const part of inParts(body)) {
+      signal.throwIfAborted();
+      await this.append(digest, part, Math.max(part.length, bytes - offset));
+      offset += part.length;
+    }
+    if (offset < bytes) throw new Error(`it ended after ${offset} of ${bytes} bytes`);
+    await this.seal(digest, signal);
+  }
+
+  async #keepIfSound(digest: string, file: string, signal: AbortSignal): Promise<boolean> {
+    const stamp = await stampOf(file);
+    const found = await digestOfFile(file, signal).catch((error: unknown) => {
+      if (codeOf(error) !== "EIO") throw error;
+    });
+    if (found === digest) this.#verified.set(digest, { stamp, at: this.#now() });
+    else await rm(file, { force: true });
+    return found === digest;
+  }
+
+  #partOf = (digest: string): string => `${this.fileOf(digest)}.part`;
+
+  async #list(): Promise<{ readonly digest: string; readonly isPart: boolean }[]> {
+    const names = ((await readdir(this.path).catch(orMissing)) ?? []).filter((name) => /^[0-9a-f]{64}(?:\.part)?$/.test(name));
+    return names.map((name) => ({ digest: `sha256:${name.slice(0, 64)}`, isPart: name.endsWith(".part") }));
+  }
+}
+
+export async function digestOfFile(path: string, signal?: AbortSignal): Promise<string> {
+  const hash = createHash("sha256");
+  for await (const part of partsOfFile(path, 0)) {
+    signal?.throwIfAborted();
+    hash.update(part);
+  }
+  return `sha256:${hash.digest("hex")}`;
+}
+
+/** Each part is valid until the next is asked for. */
+export async function* partsOfFile(path: string, offset: number): AsyncGenerator<Uint8Array> {
+  const file = await open(path);
+  try {
+    const buffer = Buffer.allocUnsafe(partBytes);
+    for (let at = offset; ;) {
+      const { bytesRead } = await file.read(buffer, 0, partBytes, at);
+      if (bytesRead === 0) return;
+      at += bytesRead;
+      yield buffer.subarray(0, bytesRead);
+    }
+  } finally {
+    await file.close();
+  }
+}
+
+/** Regroups pieces of any size. Each part is valid until the next is asked for. */
+export async function* inParts(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const buffer = Buffer.allocUnsafe(partBytes);
+  let filled = 0;
+  for await (let piece of pieces) {
+    while (filled + piece.length >= partBytes) {
+      buffer.set(piece.subarray(0, partBytes - filled), filled);
+      [piece, filled] = [piece.subarray(partBytes - filled), 0];
+      yield buffer;
+    }
+    buffer.set(piece, filled);
+    filled += piece.length;
+  }
+  if (filled > 0) yield buffer.subarray(0, filled);
+}
+
+async function sync(path: string): Promise<void> {
+  const handle = await open(path);
+  await handle.sync().finally(() => handle.close());
+}
+
+const stampOf = (file: string): Promise<string> => stat(file).then(({ ino, size, mtimeMs }) => `${ino} ${size} ${mtimeMs}`);
+const mib = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? "";
+
+function orMissing(error: unknown): undefined {
+  if (codeOf(error) !== "ENOENT") throw error;
+}

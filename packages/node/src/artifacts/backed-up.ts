@@ -1,0 +1,27 @@
+/** Which artifacts the kept backups name. */
+import { artifactBackup, isDesiredArtifact } from "@aether/core/artifact/restore";
+import { parseThing } from "@aether/core/backup/thing-files";
+import { registry } from "@aether/core/registry";
+import { changedFiles } from "@aether/store/backup/changed-files";
+import { textOf } from "@aether/store/backup/reading";
+import type { Repository } from "@aether/store/git/repository";
+import { Steps } from "@aether/store/git/steps";
+import { ownPace } from "@aether/store/pace";
+
+/** Sizes by digest. It reads only what differs from one commit to the next. */
+export async function artifactsInBackups(repository: Repository, signal: AbortSignal): Promise<Map<string, number>> {
+  const found = new Map<string, number>();
+  const steps = new Steps(ownPace(), signal);
+  let newer: string | null = null;
+  for await (const { commit } of repository.log(Infinity)) {
+    for await (const { path, to } of changedFiles(repository, newer, commit.tree, (name) => name === artifactBackup.folder)) {
+      if (to === null) continue;
+      const { id, wanted } = parseThing(registry, path, await textOf(repository, to));
+      if (isDesiredArtifact(wanted)) found.set(id, wanted.bytes);
+      if (steps.due) await steps.rest();
+    }
+    newer = commit.tree;
+    if (steps.due) await steps.rest();
+  }
+  return found;
+}

@@ -1,0 +1,45 @@
+/** Handlers of the routes that need artifacts' bytes. */
+import { buffer } from "node:stream/consumers";
+import * as Option from "effect/Option";
+import * as Schema from "effect/Schema";
+import { noArtifact } from "@aether/core/artifact/find";
+import { digestPattern, partBytes } from "@aether/core/artifact/names";
+import { artifactRoutes, partQuery } from "@aether/core/artifact/routes";
+import { artifacts } from "@aether/core/artifact/state";
+import { reject } from "@aether/core/kernel/command";
+import { sendArtifact } from "../artifacts/serve.ts";
+import type { ArtifactService } from "../artifacts/service.ts";
+import { advanceUpload, appendPart } from "../artifacts/upload.ts";
+import { sendProblem } from "../http/problem.ts";
+import { handle, handleRaw, type Handler, type RawRequest } from "./handler.ts";
+
+const { routes } = artifactRoutes;
+const decodeQuery = Schema.decodeUnknownOption(Schema.Struct(partQuery));
+const digestIn = ({ pathname }: URL): string => (pathname.split("/").at(-2) ?? "").replace(/%3a/i, ":");
+
+export const artifactHandlers: readonly Handler<ArtifactService>[] = [
+  handle(routes.upload, (service, { params, payload, caller }) => advanceUpload(service, params.digest, payload, caller)),
+  handleRaw(routes.append, receivePart),
+  handleRaw(routes.download, (service, { call, req, res }) => sendArtifact(service, digestIn(call.url), req, res)),
+  handle(routes.copies, async (service, { params: { digest } }) => {
+    const row = service.parts.store.world.get(artifacts, digest)?.row;
+    return row === undefined ? noArtifact(digest) : { copies: await service.holdEverywhere(digest, row.bytes) };
+  }),
+  handle(routes.held, async ({ folder }) => ({ digests: await folder.held() })),
+  handle(routes.hold, (service, { params, payload, caller }) => service.hold(params.digest, payload.bytes, caller.name)),
+];
+
+async function receivePart(service: ArtifactService, { call: { url }, req, res }: RawRequest): Promise<void> {
+  const digest = digestIn(url);
+  const query = Option.getOrNull(decodeQuery(Object.fromEntries(url.searchParams)));
+  const length = Number(req.headers["content-length"] ?? Infinity);
+  if (query === null || !digestPattern.test(digest) || length > Math.min(partBytes, query.bytes - query.offset)) {
+    const hint = `send ?offset=N&bytes=SIZE, and at most ${partBytes} bytes with their content-length`;
+    return sendProblem(res, reject("invalid", "this is no part of an artifact", hint), undefined, { connection: "close" });
+  }
+  const part = await buffer(req).catch(() => null);
+  if (part === null) return void res.destroy();
+  const answer = await appendPart(service, { ...query, digest }, part);
+  if ("rejected" in answer) return sendProblem(res, answer);
+  res.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(answer));
+}

@@ -1,0 +1,106 @@
+/** A large file at a git server: chunk N is a commit without parents under `REF/N` (docs/internals/artifacts.md). */
+import { createHash } from "node:crypto";
+import { rm } from "node:fs/promises";
+import { promisify } from "node:util";
+import { deflate } from "node:zlib";
+import { commitOf, entriesOf, oidOf, treeOf, type GitObject, type Oid, type TreeEntry } from "./object.ts";
+import { kindCodes, objectHead, packHead } from "./pack-format.ts";
+import { Refused } from "./remote-faults.ts";
+import { fetchCommit } from "./remote-fetch.ts";
+import { openLocal } from "./remote-local.ts";
+import { createRef } from "./remote-push.ts";
+import { atRemote, type Remote } from "./remote.ts";
+import { Repository } from "./repository.ts";
+import { askForRefs } from "./smart-http.ts";
+
+export interface ChunkedFile {
+  readonly ref: string;
+  readonly bytes: number;
+  readonly signal: AbortSignal;
+}
+
+const chunkBytes = 16 * 2 ** 20;
+/** Every push of a backup reads the list of all refs. */
+const refsMax = 20_000;
+const compress = promisify(deflate);
+
+/** Sends the chunks that the server lacks. `read` gives parts of 1 MiB. */
+export function pushChunks(
+  to: Remote,
+  { ref, bytes, signal }: ChunkedFile,
+  read: (offset: number) => AsyncIterable<Uint8Array>,
+): Promise<void> {
+  return atRemote(to, { signal }, async (place) => {
+    if (typeof place === "string") throw new Refused(`${place} is no git server`);
+    const { remote, advertised } = await askForRefs(place, "git-receive-pack");
+    const all = Array.from({ length: Math.ceil(bytes / chunkBytes) }, (_, n) => n);
+    const lacking = all.filter((n) => !advertised.refs.has(`${ref}/${n}`));
+    if (lacking.length > 0 && advertised.refs.size + lacking.length > refsMax)
+      throw new Refused(`the remote would have more than ${refsMax} refs`);
+    for (const n of lacking) await createRef(remote, advertised, `${ref}/${n}`, await packOf(read(n * chunkBytes)));
+  });
+}
+
+/** The bytes from `offset` on, from a server or a mirror of it. The folder `scratch` holds one chunk at a time. */
+export async function* readChunks(
+  from: Remote,
+  { ref, bytes, signal }: ChunkedFile,
+  offset: number,
+  scratch: string,
+): AsyncGenerator<Uint8Array> {
+  const clear = () => rm(scratch, { recursive: true, force: true });
+  let server: Awaited<ReturnType<typeof askForRefs>> | undefined;
+  const openChunk = (name: string) =>
+    atRemote(from, { signal }, async (place, transfer) => {
+      if (typeof place === "string") {
+        const repository = await openLocal(place);
+        return { repository, commit: present(await repository.ref(name)) };
+      }
+      server ??= await askForRefs(place, "git-upload-pack");
+      const commit = present(server.advertised.refs.get(name) ?? null);
+      await clear();
+      const repository = await Repository.create(scratch);
+      await fetchCommit(server.remote, server.advertised, commit, repository, transfer);
+      return { repository, commit };
+    });
+  try {
+    for (let n = Math.floor(offset / chunkBytes), skip = offset % chunkBytes; n * chunkBytes < bytes; n++) {
+      const { repository, commit } = await openChunk(`${ref}/${n}`);
+      for (const { oid } of entriesOf(await repository.read((await repository.commit(commit)).tree))) {
+        const part = (await repository.read(oid)).bytes;
+        if (skip < part.length) yield part.subarray(skip);
+        skip = Math.max(0, skip - part.length);
+      }
+    }
+  } finally {
+    await clear();
+  }
+}
+
+function present(commit: Oid | null): Oid {
+  if (commit === null) throw new Refused("it has no whole copy");
+  return commit;
+}
+
+/** Of the first chunk of `parts`. */
+async function packOf(parts: AsyncIterable<Uint8Array>): Promise<{ readonly commit: Oid; readonly pack: readonly Buffer[] }> {
+  const objects = new Map<Oid, Buffer[]>();
+  const add = async (object: GitObject): Promise<Oid> => {
+    const oid = oidOf(object);
+    if (!objects.has(oid))
+      objects.set(oid, [objectHead(kindCodes[object.kind], object.bytes.length), await compress(object.bytes, { level: 1 })]);
+    return oid;
+  };
+  const entries: TreeEntry[] = [];
+  let taken = 0;
+  for await (const bytes of parts) {
+    entries.push({ name: String(entries.length).padStart(2, "0"), kind: "blob", oid: await add({ kind: "blob", bytes }) });
+    if ((taken += bytes.length) >= chunkBytes) break;
+  }
+  const tree = await add(treeOf(entries));
+  const commit = await add(
+    commitOf({ tree, parents: [], by: "Aether <aether@localhost>", at: 0, message: "Chunk of an artifact" }),
+  );
+  const pack = [packHead(objects.size), ...[...objects.values()].flat()];
+  return { commit, pack: [...pack, pack.reduce((sum, piece) => sum.update(piece), createHash("sha1")).digest()] };
+}
