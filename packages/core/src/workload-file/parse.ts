@@ -101,10 +101,11 @@ function checkSpec({ file, sources }: ParsedWorkload, reader: Reader): void {
   const pinned = Object.fromEntries(sources.map(({ key }) => [key, { digest: `sha256:${"0".repeat(64)}`, name: `the ${key}` }]));
   const isLost = (key: keyof WorkloadFile): boolean => file[key] === undefined && reader.isBroken([key]);
   const isKindInDoubt = (["kind", "image", "artifact", "engine"] as const).some(isLost);
+  const isCheckInDoubt = isLost("ports") || reader.isBroken(["health", "command"]);
   for (const { path, message, hint } of specFaults(toSpec(file, pinned))) {
     const place = placeOf(path, file);
     const follows =
-      (isKindInDoubt && /\ba (?:process|container|vm)\b/.test(message)) || (place.at(-1) === "port" && isLost("ports"));
+      (isKindInDoubt && /\ba (?:process|container|vm)\b/.test(message)) || (place.at(-1) === "port" && isCheckInDoubt);
     if (!follows && !reader.isBroken(place)) reader.faults.push({ path: place, message, hint });
   }
 }
