@@ -9,7 +9,8 @@ export const artifactCommands: readonly CommandSpec[] = [
     path: ["artifact", "upload"],
     summary: "Store a program or an image on the members",
     about:
-      "It exists once a majority of the members have it on disk. A version never\nchanges its content. To resume an interrupted upload, run it again.",
+      "It exists once a majority of the members have it on disk. A version never\n" +
+      "changes its content. To resume an interrupted upload, run it again.",
     examples: [
       { line: "aether artifact upload my-service-1.2.0.jar", about: "as my-service:1.2.0" },
       { line: "aether artifact upload disk.qcow2 --name debian --version 13", about: "" },

@@ -8,6 +8,7 @@ import type { WantedThing } from "@aether/core/backup/thing-files";
 import { reject } from "@aether/core/kernel/command";
 import { registry } from "@aether/core/registry";
 import { RestoreRunner, type Submit } from "@aether/node/backup/restore-runner";
+import type { Remote } from "@aether/store/git/remote";
 import { shortCommit } from "../repository/commit-text.ts";
 import { openPlace, reading, type OpenedPlace } from "../repository/open-place.ts";
 import { accessTo, type BackupPlace } from "../repository/place.ts";
@@ -18,24 +19,28 @@ import { remoteOf } from "../provision/cluster-plan.ts";
 import type { FromBackup } from "../home/journal.ts";
 import type { Peers } from "../provision/form.ts";
 import { nounsOfThePlace, readWorld } from "./new-world.ts";
+import { restoreArtifacts } from "./restore-artifacts.ts";
 import type { Bootstrap, Did } from "../provision/steps.ts";
 
 const faultsShown = 10;
 
 /** Null: an earlier run has restored it already. */
-export type SourceBackup = (OpenedPlace & { readonly manifest: Manifest; readonly things: readonly WantedThing[] }) | null;
+export type SourceBackup =
+  | (OpenedPlace & { readonly manifest: Manifest; readonly things: readonly WantedThing[]; readonly artifactsAt?: Remote | null })
+  | null;
 
 /** Of a repository on the network; it goes when it is restored. */
 const copyOf = (b: Bootstrap): string => join(b.folder.root, "from-backup.git");
 
 /** The whole commit: every object, every file, every count. From here on this commit is meant, wherever the branch moves to. */
-export async function verifyBackup(b: Bootstrap, place: BackupPlace): Promise<Did<SourceBackup>> {
+export async function verifyBackup(b: Bootstrap, place: BackupPlace, withArtifacts = true): Promise<Did<SourceBackup>> {
   const begun = b.steps.journal.fromBackup;
   if (begun !== undefined && begun.restored !== null) {
     return { result: null, detail: `already there: restored from commit ${shortCommit(begun.commit)}` };
   }
+  const access = await accessTo(place, b.shell, await remoteOf(b.plan, b.folder, b.shell));
   const opened = await openPlace(begun === undefined ? place : { ...place, commit: begun.commit }, {
-    access: await accessTo(place, b.shell, await remoteOf(b.plan, b.folder, b.shell)),
+    access,
     copyTo: copyOf(b),
     say: (text) => b.steps.say(text),
   });
@@ -54,7 +59,10 @@ export async function verifyBackup(b: Bootstrap, place: BackupPlace): Promise<Di
     fromBackup: { repository: place.repository, commit: opened.commit, index, restoration, restored: null },
   });
   const detail = `commit ${shortCommit(opened.commit)} of cluster ${cluster.name} at index ${index}: ${counted(files, "file")}, all sound`;
-  return { result: { ...opened, manifest, things }, detail };
+  return {
+    result: { ...opened, manifest, things, artifactsAt: withArtifacts ? { url: place.repository, ...access } : null },
+    detail,
+  };
 }
 
 /** In one step of the log, so that a bootstrap that is killed here has restored all of it or nothing. */
@@ -64,6 +72,7 @@ export async function restoreBackup(b: Bootstrap, peers: Peers, backup: SourceBa
   if (backup === null) return { result: null, detail: "already there" };
   const earlier = await appliedBefore(peers.api, begun);
   const restored = earlier ?? (await restoreNow(b, peers.api, backup, begun));
+  if (backup.artifactsAt) await restoreArtifacts(b, peers.api, backup.artifactsAt, backup.things);
   await b.steps.write({ fromBackup: { ...begun, restoration: null, restored } });
   await rm(copyOf(b), { recursive: true, force: true });
   return { result: null, detail: `${counted(restored.things, "thing")} at index ${restored.index}` };

@@ -107,7 +107,7 @@ const remoteCopies = (service: ArtifactService): NodeController => ({
         const lacking = wantedOf(service).filter(({ digest }) => copied.get(digest) !== remote.url);
         await attempts.each(lacking, async ({ digest, bytes }) => {
           await service.obtain(digest, bytes);
-          await copyToRemote(remote, { digest, bytes }, service.folder.fileOf(digest), stopping.signal);
+          await copyToRemote(remote, { digest, bytes }, service.folder, stopping.signal);
           copied.set(digest, remote.url);
         });
         return [];

@@ -22,11 +22,17 @@ function folderOf({ url }: Remote): string | null {
 export async function copyToRemote(
   remote: Remote,
   { digest, bytes }: SizedArtifact,
-  file: string,
+  here: ArtifactFolder,
   signal: AbortSignal,
 ): Promise<void> {
   const dir = folderOf(remote);
-  const read = (offset: number) => partsOfFile(file, offset);
+  let checked: Promise<string> | undefined;
+  async function* read(offset: number): AsyncIterable<Uint8Array> {
+    // A git server would keep a damaged chunk for good.
+    checked ??= here.exclusive(digest, () => here.verify(digest, signal, 0));
+    if ((await checked) !== "sound") throw new Error("the leader's copy was damaged");
+    yield* partsOfFile(here.fileOf(digest), offset);
+  }
   if (dir === null) return pushChunks(remote, { ref: refOf(digest), bytes, signal }, read);
   // In the place of a disk that is not mounted, files would keep backups from making their repository.
   await openLocal(dir);

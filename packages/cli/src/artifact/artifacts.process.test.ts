@@ -1,0 +1,161 @@
+/** Artifacts on a real cluster with a git server as its backups' remote. The tests build on each other. */
+import { execFileSync } from "node:child_process";
+import { hash, randomBytes } from "node:crypto";
+import {
+  chmodSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
+import { join } from "node:path";
+import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
+import { mountSmallDisk, whyNoSmallDisk } from "@aether/node/testing/small-disk";
+import { serveGit, type GitServer } from "@aether/store/git/testing/git-server";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { exit } from "../shell/failure.ts";
+import { Operator } from "../testing/operator.ts";
+
+const mib = 2 ** 20;
+const patiently = { timeout: 60_000, interval: 200 };
+const cluster = (size: number): string => `[cluster]\nname = "{name}"\nsize = ${size}\n[cloud]\nprovider = "local"\n`;
+const backup =
+  '[backup]\nenabled = false\nremote = "${env:REMOTE}"\nremote_token = "${secrets:git}"\nremote_ca = "${env:AETHER_BACKUP_CA}"\n';
+const operator = new Operator("artifacts", cluster(2) + backup);
+const remote = join(operator.folder, "remote.git");
+let server: GitServer;
+
+/** Expects the exit code, and gives all that was printed. */
+async function aether(line: string, code: number = exit.done, who = operator): Promise<string> {
+  const ended = await who.run(...line.split(" "));
+  expect(ended.code, ended.stderr).toBe(code);
+  return ended.stderr + ended.stdout;
+}
+
+const folderOf = (node: string, who = operator): string => join(who.clusterFolder, "nodes", node, "data/artifacts");
+
+function makeFile(name: string, content: Buffer) {
+  const [path, hex] = [join(operator.folder, name), hash("sha256", content)];
+  writeFileSync(path, content);
+  const on = (node: string, who = operator): string => join(folderOf(node, who), hex);
+  const isAt = (file: string): boolean => existsSync(file) && readFileSync(file).equals(content);
+  return { path, hex, digest: `sha256:${hex}`, on, isAt };
+}
+
+function flipBit(path: string): void {
+  const bytes = readFileSync(path);
+  chmodSync(path, 0o700);
+  writeFileSync(path, Buffer.of(bytes.readUInt8(0) ^ 1), { flag: "r+" });
+}
+
+const jar = makeFile("my-service-1.2.0.jar", randomBytes(2.5 * mib));
+
+beforeAll(async () => {
+  execFileSync("git", ["init", "--quiet", "--bare", "--initial-branch=main", remote]);
+  server = await serveGit(operator.folder, { user: "git", token: "the-token", tls: true });
+  const ca = makeFile("ca.pem", Buffer.from(server.ca)).path;
+  Object.assign(operator.env, { REMOTE: `${server.url}remote.git`, AETHER_SECRET_GIT: "the-token", AETHER_BACKUP_CA: ca });
+  await aether(`cluster bootstrap --config ${operator.file}`);
+});
+afterAll(async () => {
+  await operator.dispose();
+  await server?.close();
+});
+
+it("an upload is on a quorum's disks when it returns, and its version keeps its content", async () => {
+  expect(await aether(`artifact upload ${jar.path}`)).toContain(
+    `uploaded my-service:1.2.0 (2.5 MiB, ${jar.hex.slice(0, 12)}) to n1`,
+  );
+  expect([jar.on("n1"), jar.on("n2")].map(jar.isAt)).toEqual([true, true]);
+  expect(await aether(`artifact upload ${operator.file} --name my-service --version 1.2.0`, exit.rejected)).toContain(
+    "a version never changes",
+  );
+  expect(await aether("artifact list")).toMatch(/^NAME.*\nmy-service +1\.2\.0 +2\.5 MiB .*\n$/);
+});
+
+it("a member that joins later gets a copy", async () => {
+  await aether("cluster scale --size 3");
+  await expect.poll(() => jar.isAt(jar.on("n3")), patiently).toBe(true);
+});
+
+it("a killed upload leaves no artifact and resumes, unless a bit of it flipped", async () => {
+  const image = makeFile("image.raw", Buffer.alloc(24 * mib, "image"));
+  const part = `${image.on("n1")}.part`;
+  const interrupt = async (): Promise<void> => {
+    const upload = operator.begin(["artifact", "upload", image.path]);
+    await upload.sees("25 %");
+    upload.process.kill("SIGKILL");
+    await upload.ended;
+    await aether("artifact show image", exit.notFound);
+  };
+  await interrupt();
+  flipBit(part);
+  expect(await aether(`artifact upload ${image.path}`, exit.rejected)).toContain("n1: the bytes do not match their SHA-256");
+  expect(readdirSync(folderOf("n1"))).toEqual([jar.hex]);
+  await interrupt();
+  // As after a power cut in the middle of a write.
+  truncateSync(part, statSync(part).size - 1_000);
+  expect(await aether(`artifact upload ${image.path}`)).toContain("resuming image.raw");
+  expect(image.isAt(image.on("n1"))).toBe(true);
+  for (const node of ["n2", "n3"]) await expect.poll(() => existsSync(image.on(node)), patiently).toBe(true);
+  await aether("artifact delete image");
+});
+
+it.skipIf(whyNoSmallDisk() !== null)(
+  "full disks keep their reserve, and refuse an upload only when they are the majority",
+  async () => {
+    const file = makeFile("large-1.0.bin", Buffer.alloc(2 * mib, "large"));
+    const disks = ["n1", "n2"].map((node) => mountSmallDisk(folderOf(node), 20));
+    onTestFinished(() => disks.forEach((disk) => disk.unmount()));
+    for (const disk of disks) disk.fill(3 * mib);
+    expect(await aether(`artifact upload ${file.path}`, exit.rejected)).toMatch(
+      /not stored.*\n +n1: no room.*2.0 MiB stay in reserve\n +n2: no room/,
+    );
+    await aether("artifact show large", exit.notFound);
+    const { bavail, bsize } = statfsSync(folderOf("n1"));
+    expect(bavail * bsize).toBe(3 * mib);
+    disks[1]?.empty();
+    expect(await aether(`artifact upload ${file.path}`)).toMatch(/to n2, n3\n$/);
+    disks[0]?.empty();
+    await expect.poll(() => file.isAt(file.on("n1")), patiently).toBe(true);
+    await aether("artifact delete large:1.0");
+  },
+);
+
+// AGENT
+
+it("a remote that refuses artifacts still gets backups, and the artifacts when it takes them", async () => {
+  const hook = join(remote, "hooks/update");
+  writeFileSync(hook, '#!/bin/sh\n[ "$1" = refs/heads/main ] || { echo branches-only >&2; exit 1; }\n', { mode: 0o755 });
+  await aether("backup trigger");
+  await aether("backup push");
+  const atRemote = async () => (await operator.json<{ remote: unknown }>("artifact", "show", "my-service")).remote;
+  await expect.poll(atRemote, patiently).toEqual({ state: "missing", why: expect.stringContaining("branches-only") });
+  rmSync(hook);
+  await expect.poll(atRemote, { ...patiently, interval: 1_000 }).toEqual({ state: "held" });
+});
+
+it("a new cluster from that remote has the bytes", async () => {
+  const next = new Operator("next", cluster(1));
+  onTestFinished(() => next.dispose());
+  Object.assign(next.env, operator.env, { AETHER_BACKUP_TOKEN: "the-token" });
+  await aether(`cluster bootstrap --config ${next.file} --from-backup ${server.url}remote.git`, exit.done, next);
+  expect(jar.isAt(jar.on("n1", next))).toBe(true);
+});
+
+// PLAN
+
+it("an upload goes on when its member dies", async () => {
+  const file = makeFile("late.bin", Buffer.alloc(24 * mib, "late"));
+  const n1 = operator.instances()[0]?.process;
+  const upload = operator.begin(["artifact", "upload", file.path]);
+  await upload.sees("25 %");
+  if (n1 && signalProcess(n1, "SIGKILL")) await awaitEnd(n1, 5_000);
+  const { stdout, stderr } = await upload.ended;
+  expect(stderr + stdout).toMatch(/note: n1 gets its copy later: it does not answer.*\nuploaded late:\w+ .* to n2, n3\n$/);
+  expect(existsSync(file.on("n1"))).toBe(false);
+});

@@ -1,0 +1,53 @@
+/** Brings the bytes of a backup's artifacts into a new cluster, which has their rows already. */
+import { dirname } from "node:path";
+import { tagText } from "@aether/core/artifact/names";
+import { isDesiredArtifact } from "@aether/core/artifact/restore";
+import type { WantedThing } from "@aether/core/backup/thing-files";
+import { ArtifactFolder, inParts, partsOfFile } from "@aether/node/agent/artifact-folder";
+import { remoteSource, type SizedArtifact } from "@aether/node/artifacts/remote";
+import type { Remote } from "@aether/store/git/remote";
+import { transferTo } from "../artifact/transfer.ts";
+import type { Api } from "../context/api.ts";
+import type { Bootstrap } from "../provision/steps.ts";
+import { isRemote } from "../repository/place.ts";
+import { counted } from "../shell/counted.ts";
+import { printable } from "../shell/printable.ts";
+
+const missingShown = 10;
+
+/** An artifact that cannot be had is a warning: the rest of the cluster is worth having. */
+export async function restoreArtifacts(
+  { steps, folder }: Bootstrap,
+  api: Api,
+  from: Remote,
+  things: readonly WantedThing[],
+): Promise<void> {
+  const missing: string[] = [];
+  for (const { noun, id: digest, wanted } of things) {
+    if (noun !== "artifact" || !isDesiredArtifact(wanted)) continue;
+    const [bytes, name] = [wanted.bytes, tagText(wanted.tags[0])];
+    const send = () =>
+      transferTo(api, {
+        digest,
+        bytes,
+        read: (offset) => partsAt(from, { digest, bytes }, offset, folder.root),
+        say: (doing, done) => steps.say(`${doing} artifact ${name}: ${Math.floor((100 * done) / bytes)} %`),
+      });
+    await send()
+      .catch(send)
+      .catch(({ message }: Error) => missing.push(`\n  ${name}: ${printable(message)}`));
+  }
+  if (missing.length === 0) return;
+  const next = "Members fetch them from [backup] remote if it has them. Or: aether artifact upload FILE";
+  steps.warn(
+    `${counted(missing.length, "artifact")} could not be copied from ${from.url}:${missing.slice(0, missingShown).join("")}\n${next}`,
+  );
+}
+
+/** A member's own repository has the artifacts beside it. */
+async function* partsAt(from: Remote, artifact: SizedArtifact, offset: number, scratch: string): AsyncIterable<Uint8Array> {
+  const beside = new ArtifactFolder(dirname(from.url));
+  if (!isRemote(from.url) && (await beside.sizeOf(artifact.digest)) === artifact.bytes)
+    yield* partsOfFile(beside.fileOf(artifact.digest), offset);
+  else yield* inParts((await remoteSource(from, artifact, scratch, new AbortController().signal).open(offset)).body);
+}
