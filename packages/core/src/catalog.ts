@@ -87,6 +87,8 @@ export const eventCatalog: ReadonlyMap<string, { readonly noun: string; readonly
   ["GenerationBegun", { noun: "generation", times: [] }],
   ["GenerationInherited", { noun: "generation", times: [] }],
   ["GenerationSettled", { noun: "generation", times: [] }],
+  ["ArtifactTagged", { noun: "artifact", times: ["uploaded"] }],
+  ["ArtifactUntagged", { noun: "artifact", times: [] }],
   ["RestoreBegun", { noun: "restoration", times: [] }],
   ["RestorePartAdded", { noun: "restoration", times: [] }],
   ["RestoreApplied", { noun: "restoration", times: [] }],
