@@ -23,7 +23,7 @@ export async function transferArtifact(connection: Connection, transfer: Transfe
     try {
       return await transferTo(connection.member(endpoint), transfer);
     } catch (error) {
-      if (!(error instanceof Failure) || (error.code !== exit.notReady && error.reason !== "ambiguous")) throw error;
+      if (!(error instanceof Failure) || !isOfOneMember(error)) throw error;
       failures.push(error);
     }
   }
@@ -32,6 +32,10 @@ export async function transferArtifact(connection: Connection, transfer: Transfe
   const hint = isFull ? "make room there, then run this again" : "run this again to resume it; see: aether cluster status";
   throw new Failure(exit.notReady, `the upload did not finish:${[...causes].join("")}`, hint);
 }
+
+/** A member that dies resets the connection, as one does that refuses a certificate. */
+const isOfOneMember = ({ code, reason, message }: Failure): boolean =>
+  code === exit.notReady || reason === "ambiguous" || message.endsWith(" ECONNRESET");
 
 /** To one member. */
 export async function transferTo(api: Api, transfer: Transfer): Promise<readonly Copy[]> {
