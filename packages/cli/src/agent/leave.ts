@@ -4,6 +4,7 @@ import { rmdir } from "node:fs/promises";
 import { askAgent } from "@aether/node/agent/control";
 import { AgentFault } from "@aether/node/agent/host";
 import type { AgentIdentity } from "@aether/node/agent/ports";
+import { endWork } from "@aether/node/agent/resources/end-work";
 import { exit, Failure } from "../shell/failure.ts";
 import { untilInterrupted } from "../shell/interrupt.ts";
 import { follow } from "../shell/progress.ts";
@@ -60,7 +61,7 @@ async function tellCluster(box: Box, identity: AgentIdentity, withinMs: number, 
 
 async function removeFiles({ folder }: Box): Promise<void> {
   if (!existsSync(folder.path)) return;
-  await folder.locked(() => folder.clear());
-  // It stays if it holds a log, or files of somebody else.
+  await folder.locked(() => endWork(folder, "remove").then(() => folder.clear()));
+  // It stays if it holds a log, volumes, secrets, or files of somebody else.
   await rmdir(folder.path).catch(() => undefined);
 }

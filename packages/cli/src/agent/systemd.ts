@@ -54,6 +54,12 @@ StartLimitIntervalSec=0
 ${folder === systemFolder ? "EnvironmentFile=-/etc/aether/agent.env\n" : ""}ExecStart=${command}
 SyslogIdentifier=aether-agent
 UMask=0077
+# Workloads outlive the agent, and inherit what is set here. Sandboxing would break podman, QEMU and volumes.
+Delegate=yes
+KillMode=process
+TasksMax=infinity
+# The agent holds secrets in memory.
+LimitCORE=0:infinity
 TimeoutStopSec=30
 Restart=on-failure
 RestartSec=2

@@ -6,7 +6,7 @@ import { follow } from "../shell/progress.ts";
 import { printResult } from "../shell/result.ts";
 import { requireJournal, withClusterLock } from "../provider/local-cluster.ts";
 import { ownLabels, provider, providerFor } from "../provider/provider-call.ts";
-import { stopLocalAgents } from "../provision/local-agents.ts";
+import { haltLocalWorkloads, stopLocalAgents } from "../provision/local-agents.ts";
 
 /** `aether cluster stop`: each member ends gracefully and knows everything it knew when it is started again. */
 export const run: Run = async (call, shell) => {
@@ -31,6 +31,8 @@ export const run: Run = async (call, shell) => {
     refuseUnstoppable(cluster.name, running);
     if (running.length > 0) progress.say(`stopping ${running.map((instance) => instance.name).join(", ")}`);
     await Promise.all(running.map((instance: Instance) => provider(cloud.compute.power(instance.id, "stop-graceful"))));
+    // Last, or the leader would take the agents for lost during a long grace.
+    if (journal.provider === "local") await haltLocalWorkloads(journal.name, folder);
     return [...new Set([...running.map((instance) => instance.name), ...agents])];
   });
   progress.end();

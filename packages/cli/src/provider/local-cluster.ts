@@ -9,6 +9,7 @@ import { makeLocalProvider } from "@aether/cloud/local";
 import type { CloudProvider, InstanceSpec } from "@aether/cloud/provider";
 import { withoutUnsetKeys } from "@aether/core/config/backup-settings";
 import { parseAddress } from "@aether/core/kernel/address";
+import { endWorkIn } from "@aether/node/configuration/agent-folder";
 import { deriveCa } from "@aether/node/identity/cluster-ca";
 import { edgeIssuer } from "@aether/node/identity/edge-issuer";
 import { readJournal, type Journal, type JournalNode } from "../home/journal.ts";
@@ -43,6 +44,7 @@ export const localAgentProvider = (name: string, { root }: ClusterFolder, agents
     daemon: { ...findDaemon(), nodeOptions: agentNodeOptions },
     graceMs,
     agentsJoin,
+    beforeDelete: (dataDir) => endWorkIn(dataDir, "kill"),
   });
 
 /** Signs with the CA of the secret that is kept in the cluster's folder; nothing is read before it is asked. */

@@ -7,6 +7,7 @@ import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
 import { RevokeAgent, ShutDownAgent } from "@aether/core/agent/commands";
 import { isMemberName } from "@aether/core/agent/state";
 import type { StoredConfiguration } from "@aether/core/config/changes";
+import { endWorkIn } from "@aether/node/configuration/agent-folder";
 import { connectContext } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";
 import type { ClusterFolder } from "../home/home.ts";
@@ -154,6 +155,12 @@ export async function stopLocalAgents(cluster: string, folder: ClusterFolder): P
   );
   await sideBySide(running, ({ id }) => provider(compute.power(id, "stop-graceful")));
   return running.map(({ name }) => name);
+}
+
+/** Of stopped agents, which start them again. */
+export async function haltLocalWorkloads(cluster: string, folder: ClusterFolder): Promise<void> {
+  const agents = await provider(localAgentProvider(cluster, folder).compute.list(clusterLabels(cluster)));
+  await sideBySide(agents, ({ facts }) => endWorkIn(String(facts["dataDir"]), "halt"));
 }
 
 /** Ends the agent of a node that has left, if it has one here, and removes its folder. */

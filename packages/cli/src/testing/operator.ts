@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
 import type { InstanceRecord } from "@aether/cloud/local/registry";
+import { endWorkIn } from "@aether/node/configuration/agent-folder";
 import type { Journal } from "../home/journal.ts";
 import { builtCommand, compileCache } from "./built-command.ts";
 
@@ -142,6 +143,8 @@ export class Operator {
     for (const { process: target } of [...this.instances(), ...this.instances("agent-instances")]) {
       if (target !== null && signalProcess(target, "SIGKILL")) await awaitEnd(target, 5_000);
     }
+    for (const { name } of this.instances("agent-instances"))
+      await endWorkIn(join(this.clusterFolder, "agents", name, "data"), "kill");
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 });
   }
 }

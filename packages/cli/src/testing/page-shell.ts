@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
 import type { InstanceRecord } from "@aether/cloud/local/registry";
+import { endWorkIn } from "@aether/node/configuration/agent-folder";
 import { builtCommand, compileCache } from "./built-command.ts";
 
 const fixtures = join(import.meta.dirname, "../../../../fixtures/clusters");
@@ -68,8 +69,9 @@ export class PageShell {
     for (const instances of made.flatMap((name) => ["instances", "agent-instances"].map((one) => join(clusters, name, one)))) {
       const files = existsSync(instances) ? readdirSync(instances).filter((name) => /^[^.].*\.json$/.test(name)) : [];
       for (const file of files) {
-        const { process: target } = JSON.parse(readFileSync(join(instances, file), "utf8")) as InstanceRecord;
+        const { name, process: target } = JSON.parse(readFileSync(join(instances, file), "utf8")) as InstanceRecord;
         if (target !== null && signalProcess(target, "SIGKILL")) await awaitEnd(target, 5_000);
+        if (instances.endsWith("agent-instances")) await endWorkIn(join(instances, "..", "agents", name, "data"), "kill");
       }
     }
     // A medium that a page has made read-only.

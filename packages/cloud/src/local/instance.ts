@@ -26,6 +26,7 @@ export interface InstanceOptions extends LocalFolders {
   readonly graceMs: number;
   /** Absent for members. */
   readonly agentsJoin?: readonly string[];
+  readonly beforeDelete?: (dataDir: string) => Promise<void>;
 }
 
 /** A log that has grown past this is set aside at the next start; one older log is kept. */
@@ -112,6 +113,7 @@ export async function removeInstance(options: InstanceOptions, record: InstanceR
   const folder = folderOf(options, record.name);
   const inside = relative(options.nodesDir, folder);
   if (inside === "" || inside.startsWith("..") || isAbsolute(inside)) throw new Error(`${folder} is outside ${options.nodesDir}`);
+  await options.beforeDelete?.(join(folder, "data"));
   await rm(folder, { recursive: true, force: true, maxRetries: 3 });
   await removeRecord(options.registryDir, record.name);
 }

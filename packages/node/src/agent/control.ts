@@ -20,6 +20,8 @@ export interface AgentStatus {
   readonly duty: Duty | null;
   readonly epoch: Epoch | null;
   readonly lease: boolean;
+  /** Instances that run or are being started. */
+  readonly workloads: number;
 }
 
 const socketName = "agent.sock";

@@ -39,10 +39,10 @@ export class AgentFolder {
     }
   }
 
-  readIdentity = (): Promise<AgentIdentity | null> => this.#read(files.identity);
-  saveIdentity = (identity: AgentIdentity): Promise<void> => this.#save(files.identity, identity);
-  readView = (): Promise<View | null> => this.#read(files.view);
-  saveView = (view: View): Promise<void> => this.#save(files.view, view);
+  readIdentity = (): Promise<AgentIdentity | null> => this.read(files.identity);
+  saveIdentity = (identity: AgentIdentity): Promise<void> => this.save(files.identity, identity);
+  readView = (): Promise<View | null> => this.read(files.view);
+  saveView = (view: View): Promise<void> => this.save(files.view, view);
 
   async keyOf({ certificate }: AgentIdentity): Promise<string> {
     const key = await this.#key();
@@ -73,11 +73,12 @@ export class AgentFolder {
     }
   }
 
-  #save(file: string, content: unknown): Promise<void> {
+  /** `file` is relative to the folder. */
+  save(file: string, content: unknown): Promise<void> {
     return this.#disk.writeDurably(join(this.path, file), `${JSON.stringify({ format, sha256: checksum(content), content })}\n`);
   }
 
-  async #read<T>(file: string): Promise<T | null> {
+  async read<T>(file: string): Promise<T | null> {
     const text = await this.#text(file);
     if (text === null) return null;
     let stored: { readonly format?: unknown; readonly sha256?: unknown; readonly content?: T } | null;

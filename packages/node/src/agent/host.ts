@@ -4,6 +4,8 @@ import type { AgentPorts } from "./ports.ts";
 
 export interface AgentHost {
   readonly version: string;
+  /** The IP address at which workloads answer, if a person has named one. */
+  readonly workloadHost?: string | undefined;
   readonly log: AgentPorts["log"];
   /** Its lines from an index on, or with null the newest. */
   readonly readLog: (from: number | null, limit: number) => readonly { readonly index: number; readonly line: string }[];

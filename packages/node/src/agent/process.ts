@@ -1,7 +1,10 @@
 /** The life of an agent's process: it locks the folder, joins if it must, and runs until it is stopped or has ended. */
 import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import { agentLevel } from "@aether/core/agent-protocol/endpoint";
+import { bidTopic, type Announcement } from "@aether/core/bid/protocol";
 import { Agent } from "./agent.ts";
+import { ArtifactCache } from "./artifact-cache.ts";
 import { bootClock } from "./boot-clock.ts";
 import { serveControl, type AgentStatus, type ControlRequest } from "./control.ts";
 import { makeDial } from "./dial.ts";
@@ -12,7 +15,10 @@ import type { JoinSettings } from "./join-settings.ts";
 import type { JoinRefusal } from "./join.ts";
 import { isSignedBy } from "./keys.ts";
 import { answerLog } from "./log-topic.ts";
+import { NodeWork } from "./node-work.ts";
 import type { AgentIdentity, AgentPorts, Ending, View } from "./ports.ts";
+import { addressTowards } from "./resources/addresses.ts";
+import { endWork } from "./resources/end-work.ts";
 import { Sampler } from "./telemetry/sampler.ts";
 import { emptyView, ownView } from "./view.ts";
 
@@ -26,7 +32,7 @@ export class AgentProcess {
   readonly #sampler: Sampler;
   readonly #clock = bootClock();
   readonly #stopping = new AbortController();
-  #running: { readonly agent: Agent; readonly name: string } | null = null;
+  #running: { readonly agent: Agent; readonly name: string; readonly work: NodeWork } | null = null;
   #addresses: readonly string[];
   #joinFault = "";
   #leaving = false;
@@ -46,7 +52,9 @@ export class AgentProcess {
       try {
         const identity = (await this.#folder.readIdentity()) ?? (await this.#join(settings()));
         if ("reason" in identity) return this.#stopping.signal.aborted ? "stopped" : identity;
-        return identity.ended ?? (await this.#serve(identity));
+        const outcome = identity.ended ?? (await this.#serve(identity));
+        if (outcome !== "stopped") await endWork(this.#folder, "remove");
+        return outcome;
       } finally {
         this.#sampler.stop();
         await close();
@@ -77,8 +85,10 @@ export class AgentProcess {
     const { signal } = this.#stopping;
     const key = await this.#folder.keyOf(identity);
     const view = await this.#storedView();
-    await this.#sampler.start();
-    if (signal.aborted) return "stopped";
+    // Without an id each start counts as a boot. That only delays the first lease.
+    const boot = this.#sampler.boot === "unknown" ? randomUUID() : this.#sampler.boot;
+    const [work] = await Promise.all([this.#openWork(identity.name, key, boot, () => agent), this.#sampler.start()]);
+    if (signal.aborted) return work.close().then(() => "stopped");
     const ended = Promise.withResolvers<Outcome>();
     signal.addEventListener("abort", () => ended.resolve("stopped"));
     let saving = Promise.resolve();
@@ -86,8 +96,8 @@ export class AgentProcess {
       version,
       log,
       level: agentLevel,
-      // Without an id each start counts as a boot. That only delays the first lease.
-      boot: this.#sampler.boot === "unknown" ? randomUUID() : this.#sampler.boot,
+      boot,
+      work,
       clock: this.#clock,
       random: Math.random,
       dial: makeDial(key),
@@ -95,20 +105,42 @@ export class AgentProcess {
       saveIdentity: (next) => (saving = this.#folder.saveIdentity(next)),
       saveView: (next) => (saving = signal.aborted ? saving : this.#folder.saveView(next)),
       telemetry: () => this.#sampler.sample(),
-      topics: new Map([["log", (body) => answerLog(readLog, body)]]),
+      topics: new Map<string, (body: unknown, withinMs: number) => unknown>([
+        ["log", (body) => answerLog(readLog, body)],
+        [bidTopic, (body, withinMs) => work.bid(body as Announcement, withinMs)],
+      ]),
       onEnd: ended.resolve,
     };
-    const agent = new Agent(ports, identity, view);
-    this.#running = { agent, name: identity.name };
+    const agent: Agent = new Agent(ports, identity, view);
+    this.#running = { agent, name: identity.name, work };
     log.info("started", { node: identity.name, version, duty: ownView(view, identity.name)?.duty ?? "unknown", ...view.epoch });
     agent.start();
     agent.addAddresses(this.#addresses);
     const outcome = await ended.promise;
     agent.stop();
+    // A node that has left or is revoked gives its workloads their grace.
+    while (!signal.aborted && work.observe().running.length > 0) await sleep(50);
+    await work.close();
     this.stop();
     // No write may outlast the lock.
     await saving.catch(() => undefined);
     return outcome;
+  }
+
+  /** `agent` is first called after the first orders. */
+  #openWork(node: string, key: string, boot: string, agent: () => Agent): Promise<NodeWork> {
+    const { log, workloadHost } = this.#host;
+    return NodeWork.open({
+      node,
+      boot,
+      log,
+      clock: this.#clock,
+      folder: this.#folder,
+      artifacts: new ArtifactCache(this.#folder.path, () => ({ key, ...agent().access })),
+      address: async () => workloadHost ?? addressTowards([agent().session.member ?? [], agent().access.addresses].flat()),
+      sensors: () => this.#sampler.sensors,
+      onChange: () => agent().report(),
+    });
   }
 
   /** A session's first view follows a read barrier, so it is never older than one that was lost. */
@@ -123,7 +155,7 @@ export class AgentProcess {
   }
 
   #control(request: ControlRequest): AgentStatus {
-    const { agent, name = "" } = this.#running ?? {};
+    const { agent, work, name = "" } = this.#running ?? {};
     if (request.t === "stop") this.stop();
     if (request.t === "leave" && agent !== undefined && !this.#leaving) {
       this.#leaving = true;
@@ -141,6 +173,7 @@ export class AgentProcess {
       duty: ownView(view, name)?.duty ?? null,
       epoch: view === emptyView ? null : view.epoch,
       lease: leaseUntil > this.#clock.now(),
+      workloads: work?.observe().running.length ?? 0,
     };
   }
 }

@@ -7,3 +7,8 @@ const lockWaitMs = 1_000;
 
 export const agentFolder = (path: string): AgentFolder =>
   new AgentFolder(path, { writeDurably, takeLock: (lock) => takeLock(lock, "agent", lockWaitMs) });
+
+/** For a folder whose agent has ended: see agent/resources/end-work.ts. */
+export async function endWorkIn(path: string, how: "halt" | "remove" | "kill"): Promise<void> {
+  await (await import("../agent/resources/end-work.ts")).endWork(agentFolder(path), how);
+}

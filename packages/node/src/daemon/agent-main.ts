@@ -1,5 +1,6 @@
 /** `aetherd agent`: from command line and environment to a running agent and its exit code. */
 import { readFileSync } from "node:fs";
+import { isIP } from "node:net";
 import { parseArgs } from "node:util";
 import { decodeText } from "@aether/core/text/decode-text";
 import { systemFolder, type AgentFolder } from "../agent/folder.ts";
@@ -26,6 +27,9 @@ Environment:
   AETHER_TOKEN        the token; ignored once the box has joined
   AETHER_TOKEN_FILE   a file that holds the token
   AETHER_NODE_NAME    default: from the host name
+  AETHER_WORKLOAD_HOST
+                      the IP address at which workloads answer; default: the
+                      one by which this box reaches the members
 
 Exit codes:
     0   stopped on request, or the node has left
@@ -53,7 +57,14 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv): Promise<Ex
   const tail = new LogTail(Date.now);
   const log = standardLog({}, tail);
   const addresses = checkedAddresses(env["AETHER_JOIN"] ?? "");
-  const agent = new AgentProcess({ version, log, readLog: (from, limit) => tail.read(from, limit) }, folder, addresses);
+  const workloadHost = given(env["AETHER_WORKLOAD_HOST"]);
+  if (workloadHost !== undefined && (isIP(workloadHost) === 0 || workloadHost.includes("%")))
+    throw new AgentFault("configuration", "AETHER_WORKLOAD_HOST is no IP address", "name one of this box, such as 10.0.0.7");
+  const agent = new AgentProcess(
+    { version, log, workloadHost, readLog: (from, limit) => tail.read(from, limit) },
+    folder,
+    addresses,
+  );
   for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => agent.stop());
   const outcome = await agent.run(() => joinSettings(folder, addresses, env));
   if (typeof outcome !== "string") return refuse(outcome, exitCodes.notEnrolled);

@@ -1,15 +1,16 @@
 /** Runs one program of the host for a task, under a shim that outlives the agent. All state is in the task's folder. */
-import { spawn } from "node:child_process";
+import { spawn, type ChildProcessByStdio, type StdioOptions } from "node:child_process";
 import { hash } from "node:crypto";
 import { existsSync, lstatSync, mkdirSync, renameSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { constants } from "node:os";
 import { join } from "node:path";
+import type { Readable, Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Exit } from "@aether/core/placement/report";
 import { textIn } from "../telemetry/reading.ts";
 import { confine, killAll, pidsIn, removeCgroup, sawOom, type Confinement, type Limits } from "./cgroups.ts";
-import { bootId, isAlive, parseProcess, processOf, signalGroup, type ProcessId } from "./processes.ts";
+import { bootId, isAlive, maskedDescriptors, parseProcess, processOf, signalGroup, type ProcessId } from "./processes.ts";
 import type { Observation, Task } from "./runtime.ts";
 import { shimScript, startScript, systemPath, type Program } from "./shim.ts";
 
@@ -45,7 +46,12 @@ export class Launcher {
     const confinement = confine(this.#dataDir, id, program.limits);
     const args = ["-c", shimScript, `aether-shim ${id}`, confinement.cgroups[0] ?? "", confinement.shimCgroup];
     const env = { PATH: `${systemPath}:${process.env["PATH"] ?? "/bin"}` };
-    const child = spawn("/bin/sh", args, { cwd: folder, env, detached: true, stdio: ["pipe", "ignore", "pipe"] });
+    const stdio: StdioOptions = ["pipe", "ignore", "pipe", ...maskedDescriptors()];
+    const child = spawn("/bin/sh", args, { cwd: folder, env, detached: true, stdio }) as ChildProcessByStdio<
+      Writable,
+      null,
+      Readable
+    >;
     const answer = new Promise<string>((resolve) => {
       child.on("error", ({ message }) => resolve(message));
       child.stderr.once("data", (line: Buffer) => resolve(line.toString().trim()));
@@ -88,7 +94,9 @@ export class Launcher {
     for (let pauseMs = lookMs.ending; ; pauseMs = Math.min(100, 2 * pauseMs)) {
       if ((await Promise.race([seen.exited, sleep(pauseMs, null)])) !== null) return;
       this.#watches.get(task.folder)?.look();
-      if (performance.now() < killAt) continue;
+      // The shim would also wait for zombies.
+      const isEmpty = cgroups.length > 0 && !isAlive(leader) && cgroups.flatMap(pidsIn).length === 0;
+      if (performance.now() < killAt && !isEmpty) continue;
       signalGroup(leader, "SIGKILL");
       cgroups.forEach(killAll);
       rmSync(marker, { force: true });

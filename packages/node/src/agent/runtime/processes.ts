@@ -1,5 +1,6 @@
 /** Processes as proc_pid_stat(5) describes them. */
-import { textIn } from "../telemetry/reading.ts";
+import { openSync } from "node:fs";
+import { namesIn, textIn } from "../telemetry/reading.ts";
 
 /** Within one boot no two processes share both. */
 export interface ProcessId {
@@ -48,4 +49,17 @@ export function sendSignal(target: number, signal: NodeJS.Signals): void {
   } catch {
     // It has ended, or is another user's by now. Callers look at what still runs.
   }
+}
+
+const closeOnExec = 0o2_000_000;
+let devNull: number | undefined;
+
+/** `stdio` from 3 on. It puts /dev/null over each descriptor that a child would inherit: a terminal's, or a lock of the agent's parent. */
+export function maskedDescriptors(): readonly (number | "ignore")[] {
+  const flagsOf = (fd: string): string => /^flags:\s*(\d+)/m.exec(textIn(`/proc/self/fdinfo/${fd}`))?.[1] ?? "-1";
+  const inherited = namesIn("/proc/self/fd", /./).filter((fd) => (Number.parseInt(flagsOf(fd), 8) & closeOnExec) === 0);
+  const length = Number(inherited.at(-1) ?? 0) - 2;
+  return Array.from({ length }, (_, at) =>
+    inherited.includes(String(at + 3)) ? (devNull ??= openSync("/dev/null", "r")) : "ignore",
+  );
 }

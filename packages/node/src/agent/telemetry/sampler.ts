@@ -68,6 +68,11 @@ export class Sampler {
     return /^[0-9a-f-]{36}$/m.exec(this.#text("proc/sys/kernel/random/boot_id"))?.[0] ?? unknown;
   }
 
+  /** The newest readings. Unlike `sample` it begins no new interval for the CPU. */
+  get sensors(): Pick<Telemetry, "temperatures" | "wear"> {
+    return { temperatures: this.#temperatures.entries, wear: this.#wear.entries };
+  }
+
   sample(): Telemetry {
     const before = this.#ticks;
     this.#ticks = parseStat(this.#text("proc/stat"));

@@ -1,0 +1,152 @@
+/** The supervisor and the bidder on a real machine. */
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Telemetry } from "@aether/core/agent/telemetry";
+import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/bid/protocol";
+import { answerOf } from "@aether/core/bid/score";
+import { artifactsOf } from "@aether/core/workload-spec/artifacts";
+import type { ArtifactCache } from "./artifact-cache.ts";
+import { Meter } from "./bid/meter.ts";
+import { Needs, probeNeed } from "./bid/needs.ts";
+import { conditionOf, reservedIn } from "./bid/offer.ts";
+import type { AgentFolder } from "./folder.ts";
+import type { AgentPorts, Orders, Work } from "./ports.ts";
+import { checkHealth } from "./resources/health-check.ts";
+import { Resources } from "./resources/resources.ts";
+import { secretsIn } from "./resources/secrets.ts";
+import { TaskStore } from "./resources/task-store.ts";
+import { Runtimes } from "./runtime/list.ts";
+import type { ExecRequest, Execution } from "./runtime/runtime.ts";
+import { logName } from "./runtime/shim.ts";
+import { emptyView, ownView } from "./view.ts";
+import type { StoredWork, WorkPorts } from "./work/ports.ts";
+import { isLaunched, reasonOf } from "./work/record.ts";
+import { Supervisor } from "./work/supervisor.ts";
+import { assignmentsOf } from "./work/view.ts";
+
+export interface NodeWorkOptions extends Pick<AgentPorts, "boot" | "clock" | "log"> {
+  readonly node: string;
+  readonly folder: AgentFolder;
+  readonly artifacts: Pick<ArtifactCache, "fetch" | "keepOnly">;
+  /** The IP address at which workloads answer. */
+  readonly address: () => Promise<string>;
+  readonly sensors: () => Pick<Telemetry, "temperatures" | "wear">;
+  readonly onChange: () => void;
+}
+
+const everyMs = { use: 5_000, folders: 10_000 };
+/** CPU use is counted in ticks of 10 ms. */
+const firstSampleMs = 100;
+/** Walking folders takes about one part in so many of the time. */
+const restFactor = 50;
+const closeMs = 2_000;
+
+export class NodeWork implements Work {
+  readonly #o: NodeWorkOptions;
+  readonly #store: TaskStore;
+  readonly #runtimes: Runtimes;
+  readonly #needs: Needs;
+  readonly #meter: Meter;
+  readonly #resources: Resources;
+  readonly #supervisor: Supervisor;
+  #view = emptyView;
+  #change: NodeJS.Immediate | undefined;
+  #isClosed = false;
+
+  /** Hold the folder's lock. */
+  static async open(o: NodeWorkOptions): Promise<NodeWork> {
+    const [store, runtimes] = [new TaskStore(o.folder), new Runtimes(o.folder.path)];
+    const work = new NodeWork(o, store, runtimes, await store.load((id) => runtimes.launcher.remove(store.placeOf(id))));
+    for (const { id, ports } of work.#supervisor.tasks)
+      for (const port of Object.values(ports)) await work.#resources.ports.claim(id, port);
+    const measure = (): Promise<void> => work.#meter.measure(work.#supervisor.tasks, work.#view);
+    await sleep(firstSampleMs).then(measure);
+    void work.#repeat(everyMs.use, 1, measure);
+    void work.#repeat(everyMs.folders, restFactor, () => work.checkDiskUse());
+    return work;
+  }
+
+  private constructor(o: NodeWorkOptions, store: TaskStore, runtimes: Runtimes, stored: StoredWork) {
+    const readSecret = secretsIn(o.folder.path);
+    this.#o = o;
+    this.#store = store;
+    this.#runtimes = runtimes;
+    this.#needs = new Needs(o.clock, (need) => probeNeed(need, runtimes, readSecret, this.#supervisor.tasks));
+    this.#meter = new Meter(o.folder.path, runtimes.launcher);
+    this.#resources = new Resources({
+      ...o,
+      store,
+      runtimes,
+      readSecret,
+      fetchArtifact: (digest, signal) => o.artifacts.fetch(digest, signal),
+      lackOf: (need) => this.#needs.lackOf(need),
+    });
+    const ports: WorkPorts = {
+      ...o,
+      store,
+      resources: this.#resources,
+      runtimeOf: runtimes.of,
+      checkHealth: (task, signal) => checkHealth(task, (command) => this.exec(task.id, { command }), signal),
+      onChange: () => {
+        clearImmediate(this.#change);
+        this.#change = setImmediate(o.onChange);
+      },
+    };
+    this.#supervisor = new Supervisor(ports, stored);
+  }
+
+  obey(orders: Orders): void {
+    this.#view = orders.view;
+    this.#supervisor.obey(orders);
+    if (!orders.settled) return;
+    const needed = [...assignmentsOf(orders.view), ...this.#supervisor.tasks].flatMap(({ template }) => artifactsOf(template));
+    this.#o.artifacts.keepOnly(needed.map(({ digest }) => digest));
+  }
+
+  observe: Work["observe"] = () => this.#supervisor.observe();
+
+  async bid(announcement: Announcement, withinMs: number): Promise<BidAnswer> {
+    if (announcement.v !== bidVersion) throw new Error(`this agent bids by version ${bidVersion} of the formula`);
+    const lacks = await this.#needs.lacks(
+      announcement.requests.flatMap(({ needs }) => needs),
+      withinMs / 2,
+    );
+    const offer = { ...this.#meter.supplies, ...conditionOf(this.#o.sensors()) };
+    const limits = ownView(this.#view, this.#o.node)?.limits ?? {};
+    return answerOf(announcement, { offer, reserved: reservedIn(this.#view), limits }, lacks);
+  }
+
+  /** The file appears with the first start. */
+  logFile(id: string): string | undefined {
+    return this.#supervisor.recordOf(id) && join(this.#store.placeOf(id).folder, logName);
+  }
+
+  async exec(id: string, request: ExecRequest): Promise<Execution> {
+    const record = this.#supervisor.recordOf(id);
+    if (!record?.task || !isLaunched(record)) throw new Error("the instance does not run at the moment");
+    const inputs = { environment: this.#resources.environmentOf(record.task), files: [], userData: undefined };
+    return (await this.#runtimes.of(record.task)).exec(record.task, inputs, request);
+  }
+
+  async checkDiskUse(): Promise<void> {
+    for (const { task, bytes } of await this.#meter.measureFolders(this.#supervisor.tasks, this.#view))
+      this.#supervisor.evict(task.id, `it has written ${Math.ceil(bytes / 2 ** 20)} MiB, more than its disk reservation`);
+  }
+
+  /** The workloads go on. The next agent repeats a step that takes too long. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.race([this.#supervisor.close(), sleep(closeMs, undefined, { ref: false })]);
+    for (const { id } of this.#supervisor.tasks) this.#resources.ports.release(id);
+  }
+
+  async #repeat(pauseMs: number, rest: number, measure: () => Promise<void>): Promise<void> {
+    for (let tookMs = 0; ;) {
+      await sleep(Math.min(60 * pauseMs, Math.max(pauseMs, rest * tookMs)), undefined, { ref: false });
+      if (this.#isClosed) return;
+      const began = performance.now();
+      await measure().catch((error: unknown) => this.#o.log.warn("not-measured", { why: reasonOf(error) }));
+      tookMs = performance.now() - began;
+    }
+  }
+}

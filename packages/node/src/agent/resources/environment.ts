@@ -1,0 +1,22 @@
+import type { Inputs, Task } from "../runtime/runtime.ts";
+
+const variable = (name: string): string => name.toUpperCase().replaceAll("-", "_");
+
+/** What an instance is told of itself. Ports and paths are those that it sees. */
+export function ownVariables(task: Task, node: string): Inputs["environment"] {
+  const { workload, slot, host, dueAt, template } = task;
+  const ports = template.ports.map(({ name, to }) => [`AETHER_PORT_${variable(name)}`, String(to ?? task.ports[name])] as const);
+  const volumes = template.volumes.map(
+    ({ name, path }) =>
+      [`AETHER_VOLUME_${variable(name)}`, (template.kind === "process" && task.volumes[name]?.path) || path] as const,
+  );
+  return {
+    AETHER_WORKLOAD: workload,
+    AETHER_INSTANCE: `${workload}.${slot}`,
+    AETHER_NODE: node,
+    AETHER_HOST: host,
+    ...(dueAt === null ? {} : { AETHER_DUE_AT: new Date(dueAt).toISOString() }),
+    ...(ports[0] && { PORT: ports[0][1] }),
+    ...Object.fromEntries([...ports, ...volumes]),
+  };
+}

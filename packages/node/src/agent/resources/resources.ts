@@ -1,0 +1,102 @@
+/** What tasks get of a real node: the port `resources` of the supervisor. */
+import { chmod, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { Assignment } from "@aether/core/placement/assignment";
+import { volumeId } from "@aether/core/volume/order";
+import { artifactsOf } from "@aether/core/workload-spec/artifacts";
+import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
+import type { Disk, Inputs, Task } from "../runtime/runtime.ts";
+import { PortClaims } from "./addresses.ts";
+import { ownVariables } from "./environment.ts";
+import { withSecrets, type ReadSecret } from "./secrets.ts";
+import type { TaskStore } from "./task-store.ts";
+
+interface Sources {
+  readonly node: string;
+  readonly store: TaskStore;
+  readonly runtimes: Runtimes;
+  readonly readSecret: ReadSecret;
+  readonly fetchArtifact: (digest: string, signal: AbortSignal) => Promise<string>;
+  readonly address: () => Promise<string>;
+  readonly lackOf: (need: string) => Promise<string | null>;
+}
+
+export class Resources {
+  readonly ports = new PortClaims();
+  readonly #s: Sources;
+  readonly #environments = new Map<string, Inputs["environment"]>();
+
+  constructor(sources: Sources) {
+    this.#s = sources;
+  }
+
+  async acquire(id: string, assignment: Assignment, signal: AbortSignal): Promise<Task> {
+    const { template } = assignment;
+    // A bid does not wait for a slow probe.
+    const lack = await this.#s.lackOf(runtimeNameOf(assignment));
+    if (lack !== null) throw new Error(lack);
+    const artifacts: Record<string, string> = {};
+    for (const { digest } of artifactsOf(template)) artifacts[digest] = await this.#s.fetchArtifact(digest, signal);
+    const volumes = await this.#attach(assignment);
+    const [host, ports] = [await this.#s.address(), await this.ports.assign(id, template)];
+    return { ...assignment, ...this.#s.store.placeOf(id), host, ports, artifacts, volumes };
+  }
+
+  async renew(task: Task): Promise<Task> {
+    const host = await this.#s.address().catch(() => task.host);
+    return {
+      ...task,
+      host,
+      ports: await this.ports.assign(task.id, task.template, task.ports),
+      volumes: await this.#attach(task),
+    };
+  }
+
+  async inputsOf(task: Task): Promise<Inputs> {
+    const files: Inputs["files"][number][] = [];
+    for (const [at, { path, content, mode }] of task.template.files.entries()) {
+      const source = join(content.includes("${secrets:") ? this.#s.runtimes.launcher.runFolder(task) : task.folder, `file-${at}`);
+      await rm(source, { force: true });
+      await writeFile(source, this.#filled(task, content));
+      await chmod(source, mode);
+      files.push({ path, source, mode });
+    }
+    this.#environments.delete(task.id);
+    const userData = task.template.vm?.userData;
+    return { environment: this.environmentOf(task), files, userData: userData && this.#filled(task, userData) };
+  }
+
+  /** That of its latest start, if this process made it. The template's variables win. */
+  environmentOf(task: Task): Inputs["environment"] {
+    const environment = this.#environments.get(task.id) ?? {
+      ...ownVariables(task, this.#s.node),
+      ...Object.fromEntries(Object.entries(task.template.environment).map(([name, text]) => [name, this.#filled(task, text)])),
+    };
+    this.#environments.set(task.id, environment);
+    return environment;
+  }
+
+  async release(id: string): Promise<void> {
+    this.ports.release(id);
+    this.#environments.delete(id);
+    await this.#s.runtimes.launcher.remove(this.#s.store.placeOf(id));
+    await this.#s.store.trim(id);
+  }
+
+  async deleteVolume(id: string, driver: string): Promise<void> {
+    await (await this.#s.runtimes.driver(driver)).delete(id);
+  }
+
+  async #attach({ workload, slot, template }: Assignment): Promise<Task["volumes"]> {
+    const volumes: Record<string, Disk> = {};
+    for (const { name, driver, sizeBytes } of template.volumes) {
+      const disks = await this.#s.runtimes.driver(driver);
+      volumes[name] = await disks.attach(volumeId(workload, slot, name), sizeBytes, template.kind === "vm" ? "device" : "folder");
+    }
+    return volumes;
+  }
+
+  #filled({ tenant }: Task, text: string): string {
+    return withSecrets(text, tenant, this.#s.readSecret);
+  }
+}

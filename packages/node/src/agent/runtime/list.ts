@@ -1,0 +1,43 @@
+/** The runtimes, disk drivers and helpers of this release. Each is loaded when it is first needed. */
+import { folderDriver } from "./disks/folder.ts";
+import { Launcher } from "./launcher.ts";
+import { ProcessRuntime } from "./process.ts";
+import type { DiskDriver, Runtime, Task } from "./runtime.ts";
+
+type Makers<T> = Readonly<Record<string, (dataDir: string, launcher: Launcher) => T | Promise<T>>>;
+
+const runtimes: Makers<Runtime> = {
+  process: (_, launcher) => new ProcessRuntime(launcher),
+};
+
+const drivers: Makers<DiskDriver> = {
+  folder: folderDriver,
+};
+
+/** Further needs without an argument. */
+const helpers: Makers<Pick<Runtime, "probe">> = {};
+
+export const runtimeNameOf = ({ template }: Pick<Task, "template">): string => template.vm?.engine ?? template.kind;
+
+/** Its methods reject for a name that is not listed. */
+export class Runtimes {
+  readonly launcher: Launcher;
+  readonly #dataDir: string;
+  readonly #made = new Map<unknown, unknown>();
+
+  constructor(dataDir: string) {
+    this.#dataDir = dataDir;
+    this.launcher = new Launcher(dataDir);
+  }
+
+  of = (task: Task): Promise<Runtime> => this.#get(runtimes, runtimeNameOf(task));
+  driver = (name: string): Promise<DiskDriver> => this.#get(drivers, name);
+  probe = async (name: string): Promise<string | null> => (await this.#get({ ...runtimes, ...helpers }, name)).probe();
+
+  async #get<T>(makers: Makers<T>, name: string): Promise<T> {
+    const make = Object.hasOwn(makers, name) ? makers[name] : undefined;
+    if (make === undefined) throw new Error(`this agent does not know ${name}; upgrade it`);
+    if (!this.#made.has(make)) this.#made.set(make, make(this.#dataDir, this.launcher));
+    return (await this.#made.get(make)) as T;
+  }
+}

@@ -1,0 +1,61 @@
+/** What the supervisor keeps, and what it needs of its machine. The process and the simulator differ only in these. */
+import type { Assignment } from "@aether/core/placement/assignment";
+import type { PlacementReport } from "@aether/core/placement/report";
+import type { VolumeOrder } from "@aether/core/volume/order";
+import type { AgentPorts } from "../ports.ts";
+import type { Inputs, Runtime, Task } from "../runtime/runtime.ts";
+
+/** Why the supervisor ends a run. `interrupted`: the node cannot keep it, through no fault of the workload. */
+export interface StopCause {
+  readonly why: "ordered" | "rerun" | "interrupted" | "unhealthy" | "evicted";
+  readonly message: string;
+}
+
+export interface TaskRecord {
+  readonly id: string;
+  /** Null while it holds nothing of the node but its log. */
+  readonly task: Task | null;
+  /** `launching` is stored before each start. `idle`: it is prepared, and its last exit has been judged. */
+  readonly stage: "new" | "idle" | "launching" | "launched";
+  readonly report: PlacementReport;
+  readonly cause: StopCause | null;
+  readonly restartsInRow: number;
+  /** The boot whose clock these times are of: of the next or the latest start, and since when that run has been ready. */
+  readonly boot: string;
+  readonly startAt: number;
+  readonly readyAt: number | null;
+}
+
+/** What an earlier process has left. `leaseUntil` is 0 after a boot. */
+export interface StoredWork {
+  readonly records: readonly TaskRecord[];
+  readonly leaseUntil: number;
+}
+
+export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
+  /** Calls for one task never overlap. */
+  readonly store: {
+    /** Resolves when it is durable. */
+    save(record: TaskRecord): Promise<void>;
+    delete(id: string): Promise<void>;
+    /** It has to outlast the process, not the boot. */
+    saveLease(until: number): void;
+  };
+  /** What tasks get of the node. */
+  readonly resources: {
+    /** Folder, artifacts, volumes, address and ports. */
+    acquire(id: string, assignment: Assignment, signal: AbortSignal): Promise<Task>;
+    /** Before each start: the address may have changed, a port may be taken, and a boot unmounts volumes. */
+    renew(task: Task): Promise<Task>;
+    /** Reads secrets, and writes the template's files. */
+    inputsOf(task: Task): Promise<Inputs>;
+    /** Frees all but record, log and volumes. */
+    release(id: string): Promise<void>;
+    deleteVolume(id: string, driver: VolumeOrder["driver"]): Promise<void>;
+  };
+  readonly runtimeOf: (task: Task) => Promise<Runtime>;
+  /** One health check: it rejects with the reason. `signal` ends it. */
+  readonly checkHealth: (task: Task, signal: AbortSignal) => Promise<void>;
+  /** `observe` would give something new. */
+  readonly onChange: () => void;
+}

@@ -1,0 +1,36 @@
+import type { PlacementReport } from "@aether/core/placement/report";
+import type { TaskRecord } from "./ports.ts";
+
+export const newRecord = (id: string, report: Partial<PlacementReport>): TaskRecord => ({
+  id,
+  task: null,
+  stage: "new",
+  report: {
+    phase: "starting",
+    health: "unchecked",
+    run: 0,
+    restarts: 0,
+    exit: null,
+    message: "",
+    host: "",
+    ports: [],
+    unenforced: [],
+    ...report,
+  },
+  cause: null,
+  restartsInRow: 0,
+  boot: "",
+  startAt: 0,
+  readyAt: null,
+});
+
+/** Something of it may run. */
+export const isLaunched = ({ stage }: TaskRecord): boolean => stage === "launching" || stage === "launched";
+
+/** One line that leaves room for more in a report's message. */
+export const reasonOf = (error: unknown): string =>
+  (error instanceof Error ? error.message : String(error))
+    .replaceAll(/\p{Cc}+/gu, " ")
+    .slice(0, 380)
+    .trim()
+    .toWellFormed();

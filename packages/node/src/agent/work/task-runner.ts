@@ -1,0 +1,290 @@
+/** Takes one placement from its stored record to what is wanted, one step at a time. Each step can be repeated. */
+import { isDeepStrictEqual } from "node:util";
+import { stopMs } from "@aether/core/agent-protocol/times";
+import type { Assignment } from "@aether/core/placement/assignment";
+import type { Exit, PlacementReport } from "@aether/core/placement/report";
+import { isFinal } from "@aether/core/placement/transitions";
+import type { Observation, Task } from "../runtime/runtime.ts";
+import { watchHealth } from "./health.ts";
+import type { StopCause, TaskRecord, WorkPorts } from "./ports.ts";
+import { isLaunched, reasonOf } from "./record.ts";
+import { afterExit, unknownExit } from "./restart-policy.ts";
+import type { Slots } from "./slots.ts";
+
+/** An assignment is to run. `as-is`: the view is not settled. */
+export type Wanted = Assignment | "as-is" | "stopped" | "deleted";
+
+export interface Supervision {
+  readonly preparations: Slots;
+  readonly starts: Slots;
+  wanted(id: string): Wanted;
+  leaseUntil(): number;
+  /** Whether another placement, or a deletion, still holds what this one must have alone. */
+  isBlocked(id: string, assignment: Assignment): boolean;
+  onReleased(): void;
+  onDeleted(id: string): void;
+}
+
+export const retryMs = 5_000;
+/** The part of `stopMs` that is kept for killing. */
+const killMs = 3_000;
+const leaseLost: StopCause = { why: "interrupted", message: "the node's lease has run out" };
+
+export class TaskRunner {
+  readonly #p: WorkPorts;
+  readonly #node: Supervision;
+  #record: TaskRecord;
+  /** The run that this process has seen running. */
+  #run: { exit?: Exit; verdict?: string | null; eviction?: string; unwatch?: () => void } | null = null;
+  #preparing: AbortController | null = null;
+  #stepping: Promise<void> | null = null;
+  #cancelTimer: (() => void) | undefined;
+  #isDue = false;
+  #isClosed = false;
+  #isFenced = false;
+  #fault = "";
+
+  constructor(ports: WorkPorts, node: Supervision, record: TaskRecord) {
+    this.#p = ports;
+    this.#node = node;
+    this.#record = record;
+  }
+
+  get record(): TaskRecord {
+    return this.#record;
+  }
+
+  /** Null while a stored record has not been compared with what runs. */
+  get report(): PlacementReport | null {
+    return this.#record.report.phase === "running" && this.#run === null ? null : this.#record.report;
+  }
+
+  wake(): void {
+    if (typeof this.#wanted() === "string") this.#preparing?.abort();
+    this.#fence();
+    this.#isDue = true;
+    this.#stepping ??= Promise.resolve().then(() => this.#steps());
+  }
+
+  evict(message: string): void {
+    if (this.#run !== null) this.#run.eviction = message;
+    this.wake();
+  }
+
+  /** The task goes on. Resolves after the step under way. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#preparing?.abort();
+    await this.#stepping;
+    this.#cancelTimer?.();
+    this.#run?.unwatch?.();
+  }
+
+  async #steps(): Promise<void> {
+    while (this.#isDue && !this.#isClosed) {
+      this.#isDue = false;
+      try {
+        await this.#step();
+      } catch (error) {
+        if (reasonOf(error) !== this.#fault) this.#p.log.warn("task-stuck", { task: this.#record.id, why: reasonOf(error) });
+        this.#fault = reasonOf(error);
+        if (!isFinal(this.#record.report.phase)) this.#tell({ message: this.#fault });
+        this.#wakeAfter(retryMs);
+      }
+    }
+    this.#stepping = null;
+  }
+
+  #step(): Promise<void> | void {
+    const [{ id, task, stage, report, boot, startAt }, wanted] = [this.#record, this.#wanted()];
+    if (task !== null && isLaunched(this.#record)) return this.#supervise(task, wanted);
+    if (wanted === "as-is") return;
+    if (isFinal(report.phase)) return this.#release(wanted);
+    if (typeof wanted === "string") return this.#save({}, { phase: "stopped", message: "" });
+    if (this.#node.isBlocked(id, wanted)) return this.#tell({ message: "it waits for an earlier placement to end" });
+    if (task === null || stage === "new") return this.#prepare(wanted);
+    const { run, dueAt } = wanted;
+    if (run > task.run) return this.#save({ task: { ...task, run, dueAt }, restartsInRow: 0, startAt: 0 }, { run });
+    if (this.#lacksLease(task)) return this.#tell({ message: "it waits for the node's lease" });
+    if (boot === this.#p.boot && startAt > this.#p.clock.now()) return this.#wakeAfter(startAt - this.#p.clock.now());
+    return this.#node.starts.run(() => this.#start(task));
+  }
+
+  async #prepare(assignment: Assignment): Promise<void> {
+    const { signal } = (this.#preparing = new AbortController());
+    const prepare = async (): Promise<void> => {
+      const task = await this.#p.resources.acquire(this.#record.id, assignment, signal);
+      await this.#save({ task }, { run: task.run });
+      await (await this.#p.runtimeOf(task)).prepare(task, signal);
+      this.#record = { ...this.#record, stage: "idle" };
+    };
+    // A plain command has nothing to load, and does not wait behind images.
+    const isPlain = assignment.template.kind === "process" && assignment.template.artifact === undefined;
+    try {
+      await (isPlain ? this.#node.starts : this.#node.preparations).run(prepare, signal);
+    } catch (error) {
+      if (!signal.aborted) await this.#save({}, { phase: "refused", message: reasonOf(error) });
+    } finally {
+      this.#preparing = null;
+    }
+  }
+
+  async #start(prepared: Task): Promise<void> {
+    const { resources, boot, clock } = this.#p;
+    const runtime = await this.#p.runtimeOf(prepared);
+    const mayStart = (): boolean => !this.#isClosed && typeof this.#wanted() !== "string" && !this.#lacksLease(prepared);
+    if (!mayStart()) return;
+    try {
+      const task = await resources.renew(prepared);
+      const inputs = await resources.inputsOf(task);
+      const ports = Object.entries(task.ports).map(([name, port]) => ({ name, port }));
+      const health = task.template.health === undefined ? "unchecked" : "unknown";
+      await this.#save({ task, stage: "launching", boot, startAt: clock.now() }, { host: task.host, ports, health });
+      if (!mayStart()) return await this.#save({ stage: "idle" });
+      this.#isFenced = false;
+      await runtime.start(task, inputs);
+      this.#record = { ...this.#record, stage: "launched" };
+    } catch (error) {
+      await runtime.stop(prepared, 0);
+      const message = reasonOf(error);
+      const { exit } = this.#record.report;
+      if (exit === null) await this.#save({ stage: "idle" }, { phase: "refused", message });
+      else await this.#judge(prepared, exit, { why: "unhealthy", message });
+    }
+  }
+
+  async #supervise(task: Task, wanted: Wanted): Promise<void> {
+    const run = this.#run;
+    if (run === null) return this.#adopt(task, await (await this.#p.runtimeOf(task)).observe(task));
+    if (run.exit !== undefined) return this.#judge(task, run.exit, null);
+    const cause = this.#record.cause ?? this.#causeToStop(task, wanted);
+    if (cause !== null) {
+      run.unwatch?.();
+      this.#record = { ...this.#record, cause };
+      this.#tell({
+        phase: cause.why === "ordered" || cause.why === "evicted" ? "stopping" : "restarting",
+        message: cause.message,
+      });
+      // A full disk must not keep it running.
+      await this.#p.store.save(this.#record).catch(() => undefined);
+      await this.#stop(task);
+      [this.#run, this.#isDue] = [null, true];
+    } else if (run.verdict === null && this.#record.readyAt === null) await this.#save({ readyAt: this.#p.clock.now() });
+  }
+
+  #causeToStop(task: Task, wanted: Wanted): StopCause | null {
+    const { verdict, eviction } = this.#run ?? {};
+    if (wanted === "stopped" || wanted === "deleted") return { why: "ordered", message: "" };
+    if (this.#isFenced || this.#lacksLease(task)) return leaseLost;
+    if (wanted === "as-is") return null;
+    if (wanted.run > task.run) return { why: "rerun", message: "a restart was ordered" };
+    if (eviction !== undefined) return { why: "evicted", message: eviction };
+    return typeof verdict === "string" ? { why: "unhealthy", message: `its health check failed: ${verdict}` } : null;
+  }
+
+  /** Takes over what the runtime has, after a start or a stop of this process or of an earlier one. */
+  #adopt(task: Task, seen: Observation): Promise<void> {
+    const { stage, boot, report, startAt, readyAt, cause } = this.#record;
+    if (seen.state === "running") {
+      this.#watch(task, seen.exited);
+      this.#fence();
+      this.#p.onChange();
+      if (cause === null) this.#tell({ phase: "running", message: "", unenforced: seen.unenforced });
+      return this.#save({ stage: "launched", readyAt: task.template.health === undefined ? startAt : readyAt });
+    }
+    const hasBooted = boot !== this.#p.boot;
+    if (seen.state === "absent" && stage === "launching" && !hasBooted) return this.#save({ stage: "idle", cause: null });
+    // The runtime shows the exit of the run before until a start has begun.
+    const isStale = seen.state === "exited" && stage === "launching" && isDeepStrictEqual(seen.exit, report.exit);
+    const exit = seen.state === "absent" || (isStale && seen.exit.code === 0) ? unknownExit : seen.exit;
+    const isInterrupted = task.type !== "job" && (hasBooted || isStale);
+    return this.#judge(task, exit, isInterrupted ? { why: "interrupted", message: "the node has restarted" } : null);
+  }
+
+  #watch(task: Task, exited: Promise<Exit>): void {
+    this.#run = {};
+    const run = this.#run;
+    run.unwatch = watchHealth(this.#p, task, this.#record, (verdict) => {
+      run.verdict = verdict;
+      this.#tell({ health: verdict === null ? "healthy" : "unhealthy" });
+      this.wake();
+    });
+    const onExit = (exit: Exit): void => {
+      run.exit = exit;
+      run.unwatch?.();
+      this.wake();
+    };
+    void exited.then(onExit, () => onExit(unknownExit));
+  }
+
+  async #judge(task: Task, exit: Exit, otherCause: StopCause | null): Promise<void> {
+    const { boot, clock } = this.#p;
+    const cause = this.#record.cause ?? (this.#isFenced ? leaseLost : otherCause);
+    await this.#save(afterExit({ ...this.#record, cause, boot }, task, exit, clock.now()));
+    [this.#run, this.#isFenced] = [null, false];
+  }
+
+  /** Ends a singleton without a lease beside the steps, which may be waiting for a disk or for a long grace. */
+  #fence(): void {
+    const { task } = this.#record;
+    if (task === null || this.#isClosed || this.#isFenced || !isLaunched(this.#record) || !this.#lacksLease(task)) return;
+    const stopIfRunning = async (): Promise<void> => {
+      const { state } = await (await this.#p.runtimeOf(task)).observe(task);
+      if (state !== "running" || this.#isFenced || !this.#lacksLease(task)) return;
+      this.#isFenced = true;
+      await this.#stop(task);
+    };
+    stopIfRunning().catch((error: unknown) => this.#p.log.warn("task-stuck", { task: task.id, why: reasonOf(error) }));
+  }
+
+  async #stop(task: Task): Promise<void> {
+    const runtime = await this.#p.runtimeOf(task);
+    const leftMs = this.#lacksLease(task) ? this.#node.leaseUntil() + stopMs - killMs - this.#p.clock.now() : Infinity;
+    await runtime.stop(task, Math.max(0, Math.min(task.template.stop.graceMs, leftMs)));
+  }
+
+  async #release(wanted: Wanted): Promise<void> {
+    const { id, task } = this.#record;
+    if (task !== null) {
+      await (await this.#p.runtimeOf(task)).remove(task);
+      await this.#p.resources.release(id);
+      await this.#save({ task: null });
+      this.#node.onReleased();
+    } else if (wanted === "deleted") {
+      await this.#p.resources.release(id);
+      await this.#p.store.delete(id);
+      this.#isClosed = true;
+      this.#node.onDeleted(id);
+    }
+  }
+
+  /** The changes count only once they are stored. */
+  async #save(changes: Partial<TaskRecord>, news: Partial<PlacementReport> = changes.report ?? {}): Promise<void> {
+    await this.#p.store.save({ ...this.#record, ...changes, report: { ...this.#record.report, ...news } });
+    this.#record = { ...this.#record, ...changes, report: this.#record.report };
+    this.#tell(news);
+    this.#isDue = true;
+  }
+
+  #tell(news: Partial<PlacementReport>): void {
+    const { id, report: before } = this.#record;
+    const report = { ...before, ...news };
+    if (isDeepStrictEqual(report, before)) return;
+    this.#record = { ...this.#record, report };
+    if (report.phase !== before.phase) this.#p.log.info(`task-${report.phase}`, { task: id, why: report.message });
+    this.#p.onChange();
+  }
+
+  #wakeAfter(ms: number): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = this.#p.clock.after(ms, () => this.wake());
+  }
+
+  #wanted(): Wanted {
+    return this.#node.wanted(this.#record.id);
+  }
+
+  #lacksLease({ template }: Task): boolean {
+    return template.singleton && this.#node.leaseUntil() <= this.#p.clock.now();
+  }
+}
