@@ -144,7 +144,8 @@ const purityRule = {
       context.report({ node, message: `${what} has no place in pure code: time, ids and chance come in as values` });
     return {
       ...onImports((node, specifier) => {
-        if (specifier.startsWith("node:")) report(node, specifier);
+        const isDigest = specifier === "node:crypto" && node.specifiers?.every((each) => each.imported?.name === "hash");
+        if (specifier.startsWith("node:") && !isDigest) report(node, specifier);
       }),
       MemberExpression(node) {
         if (node.object.name === "Math" && node.property.name === "random") report(node, "Math.random");

@@ -12,7 +12,7 @@ export interface OwnWorld {
   storedBytes?(noun: string): number;
 }
 
-/** Answers indexes by scanning. Nothing is ever due: no noun of 0.2.0 has due times. */
+/** Answers indexes by scanning. No noun of 0.2.0 has sums or due times. */
 export function asWorld(own: OwnWorld): World {
   if ("by" in own) return own as World;
   const by = <R>(table: Table<R> | string, index: string, key: string): Stored<R>[] => {
@@ -27,6 +27,7 @@ export function asWorld(own: OwnWorld): World {
     count: (table) => own.count(tableName(table)),
     by,
     countBy: (table, index, key) => by(table, index, key).length,
+    sumBy: () => ({}),
     due: () => [],
     nextDue: () => null,
     storedBytes: (table) => own.storedBytes?.(tableName(table)) ?? 0,

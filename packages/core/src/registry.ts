@@ -12,6 +12,9 @@ import type { Noun } from "./kernel/noun.ts";
 import { node } from "./node/node.ts";
 import { operator } from "./operator/operator.ts";
 import { restorationNouns } from "./restoration/restoration.ts";
+import { pool } from "./pool/pool.ts";
+import { auction, placement, volume, workload } from "./scheduler/nouns.ts";
+import { tenant } from "./tenant/tenant.ts";
 import { setting } from "./setting/setting.ts";
 import { upgrade } from "./upgrade/upgrade.ts";
 
@@ -29,6 +32,12 @@ const nouns: readonly Noun[] = [
   agent,
   generation,
   artifact,
+  pool,
+  tenant,
+  workload,
+  volume,
+  placement,
+  auction,
 ];
 
 export const registry: Registry = makeRegistry([

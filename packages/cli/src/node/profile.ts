@@ -1,4 +1,5 @@
 /** An agent's class, pool, labels and limits, as people type and read them. */
+import { bytesText } from "@aether/core/text/bytes-text";
 import type { Profile } from "@aether/core/agent-token/profile";
 import { parseBytes, parseCpuMillis } from "@aether/core/text/parse-amount";
 import type { Invocation } from "../shell/command.ts";
@@ -28,10 +29,7 @@ function parseLabel(word: string): readonly [string, string] {
   return [word.slice(0, at), word.slice(at + 1)];
 }
 
-export function bytesText(bytes: number): string {
-  const power = Math.min(5, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  return `${Number((bytes / 1_024 ** power).toFixed(1))} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][power]}`;
-}
+export { bytesText };
 
 export const labelsText = (labels: Profile["labels"]): string =>
   printable(

@@ -37,6 +37,7 @@ export const ReportAgent = defineCommand({ ...agent, type: "ReportAgent", fields
 export const LeaveAgent = defineCommand({ ...agent, type: "LeaveAgent", fields: {} });
 export const LabelAgent = defineCommand({ ...operator, type: "LabelAgent", fields: labelFields });
 export const DrainAgent = defineCommand({ ...operator, type: "DrainAgent", fields: { reason } });
+export const CompleteEvacuation = defineCommand({ ...member, type: "CompleteEvacuation", fields: {} });
 export const UndrainAgent = defineCommand({ ...operator, type: "UndrainAgent", fields: {} });
 export const ShutDownAgent = defineCommand({
   ...operator,

@@ -1,9 +1,10 @@
 /** The rules of agents that have a row: duty, labels, receipts, contact. */
 import { changedProfile, labelsMax } from "../agent-token/profile.ts";
 import { canonicalJson } from "../kernel/canonical-json.ts";
-import { reject, type Command, type Decide, type DecideContext, type Decision } from "../kernel/command.ts";
+import { reject, type Command, type Decide, type Decision } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import { isNewer } from "../kernel/view.ts";
+import type { World } from "../kernel/world.ts";
 import { members } from "../node/state.ts";
 import { contactEvent, dutyWord } from "../node/transitions.ts";
 import * as commands from "./commands.ts";
@@ -53,11 +54,14 @@ export const agentRules = [
     }),
   ),
   commands.DrainAgent.decidedBy(
-    withRow((row, { id, reason = "" }) => {
+    withRow((row, { id, reason = "" }, world) => {
       if (isDrained(row.duty)) return nothing;
       if (row.revoked || !allows(row.duty, "AgentDrainStarted")) return illegal(id, row, "only a node on duty can be drained");
-      return { events: [events.AgentDrainStarted.of(id, { reason })] };
+      return { events: [events.AgentDrainStarted.of(id, { reason, evacuates: hasPlacements(world, id) })] };
     }),
+  ),
+  commands.CompleteEvacuation.decidedBy((world, { id }) =>
+    isEvacuated(world, id) ? { events: [events.AgentEvacuated.of(id, {})] } : nothing,
   ),
   commands.UndrainAgent.decidedBy(
     withRow((row, { id }) => {
@@ -99,8 +103,14 @@ export const agentRules = [
   })),
 ];
 
+/** By name, because that noun builds on this one. */
+const hasPlacements = (world: World, id: string): boolean => world.countBy("placement", "node", id) > 0;
+
+export const isEvacuated = (world: World, id: string): boolean =>
+  world.get(agents, id)?.row.evacuating === true && !hasPlacements(world, id);
+
 /** For an agent that has not left. An agent speaks only for itself, and only until it is revoked. */
-function withRow<C extends Command>(rule: (row: AgentRow, command: C, context: DecideContext) => Decision): Decide<C> {
+function withRow<C extends Command>(rule: (row: AgentRow, command: C, world: World) => Decision): Decide<C> {
   return (world, command, context) => {
     const { id } = command;
     const row = world.get(agents, id)?.row;
@@ -111,7 +121,7 @@ function withRow<C extends Command>(rule: (row: AgentRow, command: C, context: D
     const { role, name } = context.actor;
     if (role === "agent" && (name !== id || row.revoked))
       return reject("forbidden", `agent ${name} may not speak for node ${id}`);
-    return rule(row, command, context);
+    return rule(row, command, world);
   };
 }
 

@@ -58,7 +58,13 @@ export const AgentReported = defineEvent({ ...first, type: "AgentReported", fiel
 export const AgentHandedOver = defineEvent({ ...first, type: "AgentHandedOver", fields: {} });
 export const AgentAdmitted = defineEvent({ ...first, type: "AgentAdmitted", fields: {} });
 export const AgentLabelled = defineEvent({ ...first, type: "AgentLabelled", fields: { profile: Profile } });
-export const AgentDrainStarted = defineEvent({ ...first, type: "AgentDrainStarted", fields: { reason: Reason } });
+/** `evacuates`: it goes on carrying work while its instances are moved away, until `AgentEvacuated`. */
+export const AgentDrainStarted = defineEvent({
+  ...first,
+  type: "AgentDrainStarted",
+  fields: { reason: Reason, evacuates: Schema.optionalKey(Schema.Boolean) },
+});
+export const AgentEvacuated = defineEvent({ ...first, type: "AgentEvacuated", fields: {} });
 export const AgentDrained = defineEvent({ ...first, type: "AgentDrained", fields: {} });
 export const AgentDrainCancelled = defineEvent({ ...first, type: "AgentDrainCancelled", fields: {} });
 export const AgentShutdownStarted = defineEvent({
@@ -84,6 +90,7 @@ export const agentEvents = [
   AgentAdmitted,
   AgentLabelled,
   AgentDrainStarted,
+  AgentEvacuated,
   AgentDrained,
   AgentDrainCancelled,
   AgentShutdownStarted,

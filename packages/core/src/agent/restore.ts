@@ -49,7 +49,8 @@ function restore(id: string, now: AgentRow | undefined, wanted: unknown): readon
   const events: DomainEvent[] = [];
   if (canonicalJson(now.profile) !== canonicalJson(desired.profile))
     events.push(AgentLabelled.of(id, { profile: desired.profile }));
-  if (desired.duty === "drained" && now.duty === "on-duty") events.push(AgentDrainStarted.of(id, { reason: desired.reason }));
+  if (desired.duty === "drained" && now.duty === "on-duty")
+    events.push(AgentDrainStarted.of(id, { reason: desired.reason, evacuates: true }));
   if (desired.duty === "on-duty" && isDrained(now.duty)) events.push(AgentDrainCancelled.of(id, {}));
   return events;
 }

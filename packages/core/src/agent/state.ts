@@ -20,6 +20,8 @@ export interface AgentRow {
   readonly managed: boolean;
   readonly profile: Profile;
   readonly duty: Duty;
+  /** It drains, and still has instances. */
+  readonly evacuating: boolean;
   /** The entry that ordered this duty. */
   readonly since: { readonly index: number; readonly at: number };
   /** Why it is drained, shut down or revoked. */
@@ -67,13 +69,18 @@ function managedKeys({ left, managed, revoked, duty }: AgentRow, id: string): re
   return [revoked || duty === "shutting-down" ? "leaving" : "staying"];
 }
 
-export const agents: Table<AgentRow, "standing" | "contact" | "generation" | "managed"> = {
+export const agents: Table<AgentRow, "standing" | "contact" | "generation" | "managed" | "bay" | "has"> = {
   name: "agent",
   indexes: {
     standing: (row) => [standingOf(row)],
     contact: ifActive((row) => row.contact),
     generation: ifActive((row) => String(reportedIn(row))),
     managed: managedKeys,
+    bay: ({ profile: { labels } }) => (labels["chassis"] === undefined ? [] : [`${labels["chassis"]}/${Number(labels["slot"])}`]),
+    has: (row) => [
+      ...(row.evacuating ? ["evacuation"] : []),
+      ...(!row.left && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),
+    ],
   },
   due: dueOf,
 };
@@ -106,6 +113,9 @@ export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, contex
     case "AgentAdmitted":
       return { ...step(row, event.type), contact: row.contact === "unknown" ? "reachable" : row.contact };
     case "AgentDrainStarted":
+      return { ...step(row, event.type), since, reason: event.reason, evacuating: event.evacuates === true };
+    case "AgentEvacuated":
+      return { ...row, evacuating: false };
     case "AgentShutdownStarted":
       return { ...step(row, event.type), since, reason: event.reason };
     case "AgentDrained":
@@ -127,7 +137,7 @@ export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, contex
 
 function step(row: AgentRow, event: DutyEvent): AgentRow {
   if (!allows(row.duty, event)) throw new Error(`${event} is not legal for an agent that is ${row.duty}`);
-  return { ...row, duty: agentTransitions[event].to };
+  return { ...row, duty: agentTransitions[event].to, evacuating: false };
 }
 
 /** Whether giving the name to this boot takes it from one that may hold a lease. */
@@ -142,6 +152,7 @@ const fresh = (before: AgentRow | undefined, { index, at }: EventContext): Agent
   managed: false,
   profile: defaultProfile,
   duty: "joining",
+  evacuating: false,
   since: { index, at },
   reason: "",
   left: false,

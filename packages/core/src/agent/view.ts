@@ -17,10 +17,10 @@ export interface OwnView extends Profile {
 
 export const agentView: NounView<AgentRow> = {
   to: "self",
-  render: ({ profile, duty, since, report }): OwnView => ({
+  render: ({ profile, duty, evacuating, since, report }): OwnView => ({
     ...profile,
     duty,
-    carries: duty === "joining" || duty === "on-duty",
+    carries: duty === "joining" || duty === "on-duty" || evacuating,
     since: since.index,
     boot: report?.stamp.boot ?? null,
   }),

@@ -18,3 +18,5 @@ function ordered(value: unknown): unknown {
 }
 
 const inOrder = (a: string, b: string): number => (a < b ? -1 : 1);
+
+export const isSameJson = (a: unknown, b: unknown): boolean => canonicalJson(a ?? null) === canonicalJson(b ?? null);

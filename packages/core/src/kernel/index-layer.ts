@@ -1,7 +1,7 @@
 /** Indexes and due times of a world in which some rows replace those of a base world. It holds the replaced rows only. */
 import { compareDue, RowIndexes } from "./row-indexes.ts";
 import { byText } from "./sort-steps.ts";
-import type { Due, Stored, Table, World } from "./world.ts";
+import { addSums, type Due, type Stored, type Sums, type Table, type World } from "./world.ts";
 
 interface Replacement {
   readonly hidden: Stored | undefined;
@@ -40,6 +40,11 @@ export class IndexLayer {
 
   countBy(noun: string, index: string, key: string): number {
     return this.#base.countBy(noun, index, key) - this.#hidden.count(noun, index, key) + this.#shown.count(noun, index, key);
+  }
+
+  sumBy(noun: string, index: string, key: string): Sums {
+    const kept = addSums(this.#base.sumBy(noun, index, key), this.#hidden.sums(noun, index, key), -1);
+    return addSums(kept, this.#shown.sums(noun, index, key));
   }
 
   due(now: number, limit = Number.POSITIVE_INFINITY): readonly Due[] {

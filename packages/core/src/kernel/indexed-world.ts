@@ -1,5 +1,5 @@
 import type { RowIndexes } from "./row-indexes.ts";
-import { tableName, type Due, type Stored, type Table, type World } from "./world.ts";
+import { tableName, type Due, type Stored, type Sums, type Table, type World } from "./world.ts";
 
 /** A world that holds its rows itself, and reports every change of one to {@link indexes}. */
 export abstract class IndexedWorld implements World {
@@ -19,6 +19,10 @@ export abstract class IndexedWorld implements World {
 
   countBy(table: Table<never> | string, index: string, key: string): number {
     return this.indexes.count(tableName(table), index, key);
+  }
+
+  sumBy(table: Table<never> | string, index: string, key: string): Sums {
+    return this.indexes.sums(tableName(table), index, key);
   }
 
   due(now: number, limit?: number): readonly Due[] {

@@ -49,8 +49,8 @@ export interface RouteList<R> {
   readonly tables: readonly (Table<never> | string)[];
   /** True when this request wants only the ids of the first table, which must be small. The other tables are then not walked. */
   idsOfFirst?(this: void, request: R): boolean;
-  /** `rows` holds the rows of this id only. Undefined leaves the item out. */
-  show(this: void, rows: Pick<World, "get">, id: string, request: R): unknown;
+  /** `rows` holds the rows of this id only, and `world` may be newer than the list. Undefined leaves the item out. */
+  show(this: void, rows: Pick<World, "get">, id: string, request: R, world: World): unknown;
 }
 
 /** A route has one of `read`, `list` and `command`, or else a handler in the daemon. */

@@ -1,12 +1,14 @@
 /** The indexes and due times of a set of rows. Every world keeps them with this class; they are derived, and never stored. */
 import { byText } from "./sort-steps.ts";
 import { SortedSet } from "./sorted-set.ts";
-import type { Due, Stored, Table } from "./world.ts";
+import { addSums, type Due, type Stored, type Sums, type Table } from "./world.ts";
 
 interface Index {
   readonly keysOf: (row: unknown, id: string) => readonly string[];
   /** No set is empty. */
   readonly ids: Map<string, SortedSet<string>>;
+  readonly sumsOf: ((row: unknown) => Sums) | undefined;
+  readonly sums: Map<string, Sums>;
 }
 
 interface Indexed {
@@ -23,8 +25,11 @@ export class RowIndexes {
   readonly #due = new SortedSet(compareDue);
 
   constructor(tables: readonly Table[]) {
-    for (const { name, indexes = {}, due } of tables.filter(isIndexed)) {
-      const named = Object.entries(indexes).map(([index, keysOf]): [string, Index] => [index, { keysOf, ids: new Map() }]);
+    for (const { name, indexes = {}, sums, due } of tables.filter(isIndexed)) {
+      const named = Object.entries(indexes).map(([index, keysOf]): [string, Index] => [
+        index,
+        { keysOf, ids: new Map(), sumsOf: sums?.[index], sums: new Map() },
+      ]);
       this.#nouns.set(name, { indexes: new Map(named), due });
     }
   }
@@ -38,7 +43,11 @@ export class RowIndexes {
   change(noun: string, id: string, before: Stored | undefined, after: Stored | undefined): void {
     const indexed = this.#nouns.get(noun);
     if (indexed === undefined || before === after) return;
-    for (const index of indexed.indexes.values()) reindex(index, id, before, after);
+    for (const index of indexed.indexes.values()) {
+      reindex(index, id, before, after);
+      addUp(index, id, before, -1);
+      addUp(index, id, after, 1);
+    }
     const was = dueTime(indexed, before);
     const at = dueTime(indexed, after);
     if (was === at) return;
@@ -53,6 +62,10 @@ export class RowIndexes {
 
   count(noun: string, index: string, key: string): number {
     return this.#index(noun, index).ids.get(key)?.size ?? 0;
+  }
+
+  sums(noun: string, index: string, key: string): Sums {
+    return this.#index(noun, index).sums.get(key) ?? {};
   }
 
   due(now: number, limit = Number.POSITIVE_INFINITY): readonly Due[] {
@@ -88,6 +101,14 @@ function reindex({ keysOf, ids }: Index, id: string, before: Stored | undefined,
     let found = ids.get(key);
     if (found === undefined) ids.set(key, (found = new SortedSet(byText)));
     found.add(id);
+  }
+}
+
+function addUp({ keysOf, ids, sumsOf, sums }: Index, id: string, stored: Stored | undefined, times: 1 | -1): void {
+  if (sumsOf === undefined || stored === undefined) return;
+  for (const key of new Set(keysOf(stored.row, id))) {
+    if (ids.has(key)) sums.set(key, addSums(sums.get(key) ?? {}, sumsOf(stored.row), times));
+    else sums.delete(key);
   }
 }
 

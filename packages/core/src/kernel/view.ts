@@ -1,4 +1,5 @@
 /** What agents get of a noun, and how they report back. The rules are in docs/internals/agents.md. */
+import type { World } from "./world.ts";
 
 /** Makes an older order void. The generation rises when a cluster goes on under another id, where indexes start again. */
 export interface Epoch {
@@ -18,8 +19,11 @@ export interface NounView<R = unknown> {
   readonly to: "all" | "self" | { readonly index: string };
   /** The feature level that an agent needs for this row. An older agent gets only the thing's name. Default: any level. */
   needs?(row: R): number;
-  /** JSON for an agent of this level, without secrets. Undefined: the thing is in no view. */
-  render(row: R, level: number): unknown;
+  /**
+   * JSON for an agent of this level, without secrets. Undefined: the thing is in no view. It is rendered again only when its own row
+   * changes, so of other rows it may read only what stays the same for a session.
+   */
+  render(row: R, level: number, world: World): unknown;
   /** Type of the command `{id, stamp, state}` that records a receipt. The agent is its actor. */
   readonly receipt?: string;
 }

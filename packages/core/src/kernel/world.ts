@@ -11,14 +11,26 @@ export interface Stored<R = unknown> {
 
 /**
  * A noun as its readers see it. Its state.ts exports one and its Noun spreads it, so rules need not import the whole noun.
- * Both kinds of function are pure, and accept every row that any release has stored.
+ * Its functions are pure, and accept every row that any release has stored.
  */
 export interface Table<R = unknown, I extends string = string> {
   readonly name: string;
   /** For each index, the keys under which a row is found. */
   readonly indexes?: Readonly<Record<I, (row: R, id: string) => readonly string[]>>;
+  /** For some of the indexes, whole numbers that are added up over the rows of each key. */
+  readonly sums?: Readonly<Partial<Record<I, (row: R) => Sums>>>;
   /** When the row needs attention: cluster time, Unix milliseconds. Null: never. */
   readonly due?: (row: R) => number | null;
+}
+
+/** By name. A sum of 0 may be missing. */
+export type Sums = Readonly<Record<string, number>>;
+
+/** `a` plus `times` × `b`. */
+export function addSums(a: Sums, b: Sums, times = 1): Sums {
+  const sums = { ...a };
+  for (const name in b) sums[name] = (sums[name] ?? 0) + times * (b[name] ?? 0);
+  return sums;
 }
 
 /** A thing and its due time. */
@@ -38,6 +50,8 @@ export interface World {
   by<R = unknown, I extends string = string>(table: Table<R, I> | string, index: NoInfer<I>, key: string): readonly Stored<R>[];
   /** How many {@link by} would return, without reading them. */
   countBy<I extends string = string>(table: Table<never, I> | string, index: NoInfer<I>, key: string): number;
+  /** The table's `sums` over the rows that {@link by} would return, without reading them. */
+  sumBy<I extends string = string>(table: Table<never, I> | string, index: NoInfer<I>, key: string): Sums;
   /** The first `limit` things of all nouns that are due at `now` or before, ordered by time, noun and id. */
   due(now: number, limit?: number): readonly Due[];
   /** The earliest due time, or the earliest that is later than `after`; null when there is none. */
@@ -55,6 +69,7 @@ export const forwardingWorld = (current: () => World): World => ({
   count: (table) => current().count(table),
   by: (table, index, key) => current().by(table, index, key),
   countBy: (table, index, key) => current().countBy(table, index, key),
+  sumBy: (table, index, key) => current().sumBy(table, index, key),
   due: (now, limit) => current().due(now, limit),
   nextDue: (after) => current().nextDue(after),
   storedBytes: (table) => current().storedBytes?.(table) ?? 0,

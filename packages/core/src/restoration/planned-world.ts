@@ -2,7 +2,7 @@
 import type { DomainEvent, EventContext } from "../kernel/event.ts";
 import { IndexLayer } from "../kernel/index-layer.ts";
 import type { Registry } from "../kernel/registry.ts";
-import { tableName, type Due, type Stored, type Table, type World } from "../kernel/world.ts";
+import { tableName, type Due, type Stored, type Sums, type Table, type World } from "../kernel/world.ts";
 
 /** A thing that a plan changes, of the version and index of the row that the plan was made of; both 0: it was not there. */
 export interface ChangingThing {
@@ -93,6 +93,10 @@ export class PlannedWorld implements World {
 
   countBy(table: Table<never> | string, index: string, key: string): number {
     return this.#layer(({ name }) => name === tableName(table)).countBy(tableName(table), index, key);
+  }
+
+  sumBy(table: Table<never> | string, index: string, key: string): Sums {
+    return this.#layer(({ name }) => name === tableName(table)).sumBy(tableName(table), index, key);
   }
 
   due(now: number, limit?: number): readonly Due[] {

@@ -1,5 +1,5 @@
 /** Indexes and due times by reading every row: the reference for the kernel's, with which it shares no code. */
-import { tableName, type Due, type Stored, type Table, type World } from "../kernel/world.ts";
+import { tableName, type Due, type Stored, type Sums, type Table, type World } from "../kernel/world.ts";
 
 const order = (a: string, b: string): number => (a === b ? 0 : a < b ? -1 : 1);
 
@@ -22,6 +22,14 @@ export function scanningWorld(rows: Pick<World, "get" | "all" | "count">, tables
     count: (table) => rows.count(tableName(table)),
     by,
     countBy: (table, index, key) => by(table, index, key).length,
+    sumBy: (table, index, key) => {
+      const sumsOf = tables.find(({ name }) => name === tableName(table))?.sums?.[index];
+      const sums: Record<string, number> = {};
+      if (sumsOf === undefined) return sums;
+      for (const { row } of by(table, index, key))
+        for (const [name, value] of Object.entries(sumsOf(row))) sums[name] = (sums[name] ?? 0) + value;
+      return sums;
+    },
     due: (now, limit = Infinity) => timed().filter(({ at }, place) => at <= now && place < limit),
     nextDue: (after = -Infinity) => timed().find(({ at }) => at > after)?.at ?? null,
   };
@@ -44,7 +52,11 @@ export class ScanComparison {
         this.#keys.set(`${name}/${index}`, keys);
         for (const { id, row } of world.all(name)) for (const key of keysOf(row, id)) keys.add(key);
         for (const key of keys) {
-          const ask = (of: World) => [of.countBy(name, index, key), of.by(name, index, key).map(versionOf)];
+          const ask = (of: World) => [
+            of.countBy(name, index, key),
+            of.by(name, index, key).map(versionOf),
+            ...sumsText(of.sumBy(name, index, key)),
+          ];
           const difference = this.#compare(world, `${name} by ${index} "${key}"`, ask);
           if (difference !== null) return difference;
         }
@@ -70,3 +82,8 @@ export class ScanComparison {
 
 const versionOf = (stored: Stored | undefined): string =>
   stored ? `${stored.id} v${stored.version} at ${stored.index}` : "no row";
+
+const sumsText = (sums: Sums): readonly string[] =>
+  Object.entries(sums)
+    .flatMap(([name, sum]) => (sum === 0 ? [] : `${name} ${sum}`))
+    .toSorted();

@@ -72,7 +72,7 @@ function isPlacedOn({ registry, store }: ArtifactParts, agent: string, digest: s
   const view = registry.noun("placement")?.view;
   if (typeof view?.to !== "object") return false;
   return store.world.by("placement", view.to.index, agent).some(({ row }) => {
-    const shown = view.render(row, agentLevel) as PlacementView | undefined;
+    const shown = view.render(row, agentLevel, store.world) as PlacementView | undefined;
     return shown?.wanted === "running" && artifactsOf(shown.template).some((file) => file.digest === digest);
   });
 }

@@ -1,5 +1,6 @@
 /** The controllers of a member. The daemon and the simulator both start them here, and differ only in the ports that they pass. */
 import type { Registry } from "@aether/core/kernel/registry";
+import { workloadController, type AuctionPorts } from "../auctions/controller.ts";
 import { backupControllers, type BackupPort } from "../backup/passes.ts";
 import { instanceController, type CloudPort } from "../fleet/controller.ts";
 import type { Gateway } from "../gateway/gateway.ts";
@@ -9,7 +10,11 @@ import { leaderControllers, type LeaderDutiesOptions } from "./leader-duties.ts"
 import { refusalController, type RefusalControllerParts } from "./refusal-recorder.ts";
 
 export interface ControllerPorts
-  extends Omit<LeaderDutiesOptions, "now">, RefusalControllerParts, Pick<RunnerParts, "timers" | "onError"> {
+  extends
+    Omit<LeaderDutiesOptions, "now">,
+    RefusalControllerParts,
+    Pick<AuctionPorts, "askAgents">,
+    Pick<RunnerParts, "timers" | "onError"> {
   readonly registry: Registry;
   readonly gateway: Gateway;
   readonly cloud: CloudPort;
@@ -29,6 +34,7 @@ export function startControllers(ports: ControllerPorts): Runner {
     refusalController(p),
     p.liveness,
     ...(p.artifacts ?? []),
+    workloadController(p),
     ...p.registry.nouns.flatMap(({ controller }) => (controller === undefined ? [] : [fromPure(controller)])),
   ];
   return new Runner(controllers, p);

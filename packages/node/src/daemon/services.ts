@@ -61,6 +61,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     gateway,
     backups,
     liveness: agents.liveness,
+    askAgents: (question) => agents.ask(question),
     artifacts: artifactControllers(artifacts),
     heard: () => heard,
   });
@@ -249,7 +250,7 @@ function agentsOf(
 function controllersOf(
   d: Aetherd,
   member: RunningMember<PeerTransport>,
-  ports: Pick<ControllerPorts, "gateway" | "backups" | "liveness" | "artifacts" | "heard">,
+  ports: Pick<ControllerPorts, "gateway" | "backups" | "liveness" | "askAgents" | "artifacts" | "heard">,
 ): Runner {
   const { configuration, settings, dialAt } = d;
   const { cluster, node } = d.configuration;

@@ -46,7 +46,7 @@ export async function listTables<R extends { readonly query: Page & IdRange }>(
     let [count, last] = [0, ""];
     for (const [id, rows] of byId(all)) {
       const get = ((table, wanted) => (wanted === id ? rows[nouns.indexOf(tableName(table))] : undefined)) as World["get"];
-      const item = show({ get }, id, request);
+      const item = show({ get }, id, request, d.store.world);
       if (item !== undefined) {
         if (count++ === query.limit) {
           next = last;

@@ -31,7 +31,7 @@ export class Views {
     const all: Changes = new Map();
     for (const noun of this.#nouns.values()) {
       for (const { id, row } of this.#thingsOf(noun, session.name)) {
-        const rendered = render(noun.view, row, session.level);
+        const rendered = render(noun.view, row, session.level, this.#world);
         if (rendered !== undefined) all.set(`${noun.name}/${id}`, rendered);
       }
     }
@@ -54,7 +54,7 @@ export class Views {
       const readers = this.#readersOf(noun, id, row);
       const byLevel = new Map<number, Rendered>();
       for (const session of readers) {
-        if (!byLevel.has(session.level)) byLevel.set(session.level, render(noun.view, row, session.level));
+        if (!byLevel.has(session.level)) byLevel.set(session.level, render(noun.view, row, session.level, this.#world));
         note(session, byLevel.get(session.level));
       }
       for (const session of this.#holders.get(thing) ?? []) if (!readers.has(session)) note(session, undefined);
@@ -109,8 +109,8 @@ export class Views {
   }
 }
 
-function render(view: NounView, row: unknown, level: number): Rendered {
+function render(view: NounView, row: unknown, level: number, world: World): Rendered {
   if (row === undefined) return undefined;
   const needed = view.needs?.(row) ?? 0;
-  return needed > level ? needed : JSON.stringify(view.render(row, level));
+  return needed > level ? needed : JSON.stringify(view.render(row, level, world));
 }

@@ -1,6 +1,6 @@
 /** The leader's rows ahead of commit: what its own entries in flight will make of the applied rows. */
 import { IndexLayer } from "@aether/core/kernel/index-layer";
-import { tableName, type Due, type Stored, type Table, type World } from "@aether/core/kernel/world";
+import { tableName, type Due, type Stored, type Sums, type Table, type World } from "@aether/core/kernel/world";
 
 interface Ahead {
   readonly stored: Stored | undefined;
@@ -63,6 +63,10 @@ export class Overlay implements World {
 
   countBy(table: Table<never> | string, index: string, key: string): number {
     return this.layer.countBy(tableName(table), index, key);
+  }
+
+  sumBy(table: Table<never> | string, index: string, key: string): Sums {
+    return this.layer.sumBy(tableName(table), index, key);
   }
 
   due(now: number, limit?: number): readonly Due[] {

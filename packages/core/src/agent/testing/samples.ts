@@ -15,6 +15,7 @@ export const samples = [
   events.AgentAdmitted.of("a1", {}),
   events.AgentLabelled.of("a1", { profile }),
   events.AgentDrainStarted.of("a1", { reason: "new disk" }),
+  events.AgentEvacuated.of("a1", {}),
   events.AgentDrained.of("a1", {}),
   events.AgentDrainCancelled.of("a1", {}),
   events.AgentShutdownStarted.of("a1", { forced: true, reason: "burnt" }),

@@ -1,0 +1,22 @@
+/** The leader's check of a node's answer. Plain code, because one auction may bring thousands. */
+import { bidVersion, type BidAnswer } from "./protocol.ts";
+
+const isTable = (value: unknown): value is Readonly<Record<string, unknown>> => typeof value === "object" && value !== null;
+const isWithin = (value: unknown, low: number, high: number): boolean =>
+  Number.isInteger(value) && (value as number) >= low && (value as number) <= high;
+const isSupply = (value: unknown): boolean =>
+  value === "unknown" || (isTable(value) && isWithin(value["total"], 1, 2 ** 53) && isWithin(value["outside"], 0, 2 ** 53));
+
+export function isBidAnswer(answer: unknown): answer is BidAnswer {
+  if (!isTable(answer)) return false;
+  const { v, offer, bids, lacks } = answer;
+  if (v !== bidVersion || !isTable(offer) || !isTable(lacks) || !Array.isArray(bids)) return false;
+  const { cpuMillis, memoryBytes, diskBytes, thermalMargin, wear } = offer;
+  return (
+    [cpuMillis, memoryBytes, diskBytes].every(isSupply) &&
+    (thermalMargin === "unknown" || isWithin(thermalMargin, -500, 500)) &&
+    (wear === "unknown" || isWithin(wear, 0, 255)) &&
+    bids.every((bid) => bid === -1 || isWithin(bid, 1, 1_000)) &&
+    Object.values(lacks).every((why) => typeof why === "string")
+  );
+}

@@ -1,0 +1,70 @@
+import * as Schema from "effect/Schema";
+import { Stamp } from "../agent/events.ts";
+import { defineEvent, type EventOf } from "../kernel/define.ts";
+import { Index, NodeName, Timestamp } from "../kernel/fields.ts";
+import { Name, Resources, WorkloadType } from "../workload-spec/spec.ts";
+import { PlacementReport } from "./report.ts";
+
+const first = { v: 1, level: 3 } as const;
+const optional = Schema.optionalKey;
+
+/** The id names workload and slot. Fields that most placements lack are left out. */
+export const PlacementMade = defineEvent({
+  ...first,
+  type: "PlacementMade",
+  fields: {
+    node: NodeName,
+    /** Of the agent: another box of that name does not get it. */
+    incarnation: Index,
+    /** The auction's number in this entry. */
+    n: Index,
+    /** Counts the placements of the instance. */
+    serial: Index,
+    revision: Index,
+    run: Index,
+    workloadType: WorkloadType,
+    reservation: Schema.Struct({ ...Resources.fields, balloonBytes: Index, units: Index }),
+    /** Fixed ports of the node, such as "80/tcp". */
+    ports: optional(Schema.Array(Schema.String)),
+    exclusive: optional(Schema.Literal(true)),
+    /** How many placements of the instance were refused in a row before it. */
+    refusals: optional(Index),
+    dueAt: optional(Timestamp),
+    tenant: optional(Name),
+    vlan: optional(Index),
+  },
+});
+
+export const StopReason = Schema.Literals(["unwanted", "updated", "moved", "replaced", "preempted"]);
+export type StopReason = typeof StopReason.Type;
+
+export const PlacementReported = defineEvent({
+  ...first,
+  type: "PlacementReported",
+  fields: { stamp: Stamp, state: PlacementReport },
+});
+/** `by`: the workload that preempts it. */
+export const PlacementStopOrdered = defineEvent({
+  ...first,
+  type: "PlacementStopOrdered",
+  fields: { reason: StopReason, by: optional(Name) },
+});
+export const PlacementRestartOrdered = defineEvent({ ...first, type: "PlacementRestartOrdered", fields: { run: Index } });
+export const PlacementMoveRequested = defineEvent({ ...first, type: "PlacementMoveRequested", fields: {} });
+/** It has finished, and its instance is to run again. */
+export const PlacementRetired = defineEvent({ ...first, type: "PlacementRetired", fields: {} });
+/** Its node was shut down or replaced, and holds no lease. */
+export const PlacementAbandoned = defineEvent({ ...first, type: "PlacementAbandoned", fields: {} });
+export const PlacementForgotten = defineEvent({ ...first, type: "PlacementForgotten", fields: {} });
+
+export const placementEvents = [
+  PlacementMade,
+  PlacementReported,
+  PlacementStopOrdered,
+  PlacementRestartOrdered,
+  PlacementMoveRequested,
+  PlacementRetired,
+  PlacementAbandoned,
+  PlacementForgotten,
+];
+export type PlacementEvent = EventOf<(typeof placementEvents)[number]>;

@@ -1,0 +1,92 @@
+/** A placement: one stay of an instance on a node. Until it has ended it holds its reservation. */
+import { foreignEvent, type EventContext } from "../kernel/event.ts";
+import type { Stamp } from "../kernel/view.ts";
+import type { Stored, Table } from "../kernel/world.ts";
+import type { PlacementEvent, PlacementMade, StopReason } from "./events.ts";
+import type { PlacementReport } from "./report.ts";
+import { isFinal, type finalPhases } from "./transitions.ts";
+
+export interface PlacementRow extends Omit<typeof PlacementMade.Type, "type" | "v" | "id"> {
+  readonly workload: string;
+  readonly slot: string;
+  readonly placed: { readonly index: number; readonly at: number };
+  readonly stop: StopReason | null;
+  readonly moving: boolean;
+  readonly retired: boolean;
+  readonly report: { readonly stamp: Stamp; readonly state: PlacementReport } | null;
+  readonly ended: (typeof finalPhases)[number] | "abandoned" | null;
+  /** When its phase last changed. */
+  readonly since: number;
+}
+export type Placement = Stored<PlacementRow>;
+
+/** It is wanted running. */
+export const isActive = ({ ended, stop }: PlacementRow): boolean => ended === null && stop === null;
+
+export const placements: Table<PlacementRow, "workload" | "view" | "node" | "port" | "tenant"> = {
+  name: "placement",
+  indexes: {
+    workload: (row) => [row.workload],
+    view: (row) => [row.node],
+    node: (row) => (row.ended === null ? [row.node] : []),
+    port: ({ ended, node, ports = [] }) => (ended === null ? ports.map((port) => `${node}:${port}`) : []),
+    tenant: (row) => (row.tenant !== undefined && isActive(row) ? [row.tenant] : []),
+  },
+  sums: { node: (row) => row.reservation, tenant: (row) => row.reservation },
+};
+
+export const placementId = (workload: string, slot: string, bits: string): string => `${workload}.${slot}.${bits.slice(0, 8)}`;
+
+/** Of a placement's or a volume's id. */
+export const workloadOf = (id: string): string => id.slice(0, id.indexOf("."));
+
+/** By its node's last word. */
+export function isServing({ report, run }: PlacementRow): boolean {
+  if (report?.state.phase !== "running" || report.state.run !== run) return false;
+  return report.state.health === "healthy" || report.state.health === "unchecked";
+}
+
+export function evolvePlacement(
+  row: PlacementRow | undefined,
+  event: PlacementEvent,
+  { index, at }: EventContext,
+): PlacementRow | undefined {
+  if (event.type === "PlacementMade") {
+    const { type: _type, v: _v, id, ...made } = event;
+    const [workload = "", slot = ""] = id.split(".");
+    return {
+      workload,
+      slot,
+      placed: { index, at },
+      stop: null,
+      moving: false,
+      retired: false,
+      report: null,
+      ended: null,
+      since: at,
+      ...made,
+    };
+  }
+  if (row === undefined) throw new Error(`${event.type} of placement ${event.id}, which does not exist`);
+  switch (event.type) {
+    case "PlacementReported": {
+      const { stamp, state } = event;
+      const since = row.report?.state.phase === state.phase ? row.since : at;
+      return { ...row, report: { stamp, state }, ended: isFinal(state.phase) ? state.phase : null, since };
+    }
+    case "PlacementStopOrdered":
+      return { ...row, stop: event.reason };
+    case "PlacementRestartOrdered":
+      return { ...row, run: event.run };
+    case "PlacementMoveRequested":
+      return { ...row, moving: true };
+    case "PlacementRetired":
+      return { ...row, retired: true };
+    case "PlacementAbandoned":
+      return { ...row, ended: "abandoned", since: at };
+    case "PlacementForgotten":
+      return undefined;
+    default:
+      throw foreignEvent("placement", event);
+  }
+}

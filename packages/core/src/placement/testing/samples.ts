@@ -1,0 +1,42 @@
+import * as events from "../events.ts";
+
+const id = "web.0.5f3a9c1e";
+const reservation = { cpuMillis: 500, memoryBytes: 2 ** 28, diskBytes: 0, balloonBytes: 0, units: 1 };
+const stamp = { epoch: { generation: 1, index: 42 }, boot: "0b6f2c1e-7a54-4d0c-9e13-6c2f8a1d5b70", sequence: 81_250 };
+const exit = { code: null, signal: "SIGKILL", oom: true };
+const ports = [{ name: "http", port: 80 }];
+
+export const samples = [
+  events.PlacementMade.of(id, {
+    node: "a1",
+    incarnation: 7,
+    n: 0,
+    serial: 1,
+    revision: 1,
+    run: 1,
+    workloadType: "service",
+    reservation,
+    ports: ["80/tcp"],
+    tenant: "shop",
+  }),
+  events.PlacementReported.of(id, {
+    stamp,
+    state: {
+      phase: "running",
+      health: "healthy",
+      run: 1,
+      restarts: 1,
+      exit,
+      message: "",
+      host: "192.0.2.7",
+      ports,
+      unenforced: [],
+    },
+  }),
+  events.PlacementStopOrdered.of(id, { reason: "preempted", by: "db" }),
+  events.PlacementRestartOrdered.of(id, { run: 2 }),
+  events.PlacementMoveRequested.of(id, {}),
+  events.PlacementRetired.of(id, {}),
+  events.PlacementAbandoned.of(id, {}),
+  events.PlacementForgotten.of(id, {}),
+];

@@ -1,0 +1,32 @@
+import { agents } from "../agent/state.ts";
+import type { NounView } from "../kernel/view.ts";
+import { templateAt, workloads } from "../workload/state.ts";
+import type { PlacementView } from "./assignment.ts";
+import { ReportPlacement } from "./commands.ts";
+import type { PlacementRow } from "./state.ts";
+
+export const placementView: NounView<PlacementRow> = {
+  to: { index: "view" },
+  render: (row, _level, world): PlacementView | undefined => {
+    if (world.get(agents, row.node)?.row.incarnation !== row.incarnation) return undefined;
+    const { workload, slot, run, reservation, dueAt = null, tenant = null, vlan = null } = row;
+    const owner = world.get(workloads, workload)?.row;
+    const template = owner && templateAt(owner, row.revision);
+    if (row.ended !== null || template === undefined) return { wanted: "ended" };
+    const wanted = row.stop === null ? "running" : "stopped";
+    return {
+      wanted,
+      workload,
+      slot,
+      type: row.workloadType,
+      index: row.placed.index,
+      run,
+      dueAt,
+      tenant,
+      vlan,
+      reservation,
+      template,
+    };
+  },
+  receipt: ReportPlacement.type,
+};

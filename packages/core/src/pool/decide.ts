@@ -1,0 +1,19 @@
+import { isSameJson } from "../kernel/canonical-json.ts";
+import { reject } from "../kernel/command.ts";
+import { RemovePool, SetPool } from "./commands.ts";
+import { PoolRemoved, PoolSet } from "./events.ts";
+import { pools } from "./state.ts";
+
+const poolsMax = 100;
+
+export const poolRules = [
+  SetPool.decidedBy((world, { id, pool }) => {
+    const row = world.get(pools, id)?.row;
+    if (row === undefined && world.count(pools) >= poolsMax)
+      return reject("too_large", `a cluster has at most ${poolsMax} pools`, "remove one first");
+    return { events: isSameJson(row, pool) ? [] : [PoolSet.of(id, { pool })] };
+  }),
+  RemovePool.decidedBy((world, { id }) =>
+    world.get(pools, id) === undefined ? reject("not_found", `there is no pool ${id}`) : { events: [PoolRemoved.of(id, {})] },
+  ),
+];

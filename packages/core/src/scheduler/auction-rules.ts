@@ -1,0 +1,56 @@
+/** Decides a batch of auctions. It takes only the answers from the command: who needs a node and who has room come from the rows. */
+import { DecideAuctions, type Lot, type Outcome, type Selection } from "../auction/commands.ts";
+import { AuctionClosed } from "../auction/events.ts";
+import { isNews, isUnheard, Tallies } from "../auction/reasons.ts";
+import { auctions } from "../auction/state.ts";
+import { workloads } from "../workload/state.ts";
+import { WorkloadAuction } from "./auction.ts";
+import { Batch } from "./batch.ts";
+import { planOf } from "./plan.ts";
+
+export const auctionRules = [
+  DecideAuctions.decidedBy((world, command, { at, bits }) => {
+    const batch = new Batch(world, command, bits);
+    const [seen, undecided] = [new Set<string>(), new Array<number>()];
+    for (const lot of command.lots) {
+      const selection = command.selections[lot.selection];
+      if (batch.isFull || selection === undefined || seen.has(lot.workload)) break;
+      const result = decideLot(batch, lot, selection, at);
+      if (result === "cut") break;
+      if (result === "undecided") undecided.push(seen.size);
+      seen.add(lot.workload);
+    }
+    return { events: batch.events, answer: { served: seen.size, undecided } satisfies Outcome };
+  }),
+];
+
+/** `cut`: it has placed some, and the batch is full. */
+function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "decided" | "undecided" | "cut" {
+  const workload = batch.world.get(workloads, lot.workload);
+  if (workload?.version !== lot.version) return "undecided";
+  const { instances, vacancies } = planOf(batch.world, workload, now);
+  const auction = new WorkloadAuction(batch, workload, instances, selection);
+  const [tallies, counted, hopeless] = [new Tallies(), new Set<string | undefined>(), new Set<string>()];
+  const firstAuction = batch.n;
+  let asked = 0;
+  for (const vacancy of vacancies) {
+    if (batch.isFull && batch.n > firstAuction) return "cut";
+    if (batch.isFull && counted.size > 0) break;
+    // Vacancies that are alike fail alike.
+    const likeness = [vacancy.node, vacancy.replaces?.row.node, ...vacancy.avoid].join();
+    const failure = hopeless.has(likeness) ? null : auction.place(vacancy);
+    if (failure === null) continue;
+    const preemption = lot.patient && failure.others.some(isUnheard) ? null : auction.preempt(vacancy, failure);
+    if (preemption === null) hopeless.add(likeness);
+    else tallies.add(preemption, 0);
+    if (counted.has(vacancy.node)) continue;
+    counted.add(vacancy.node);
+    asked += failure.asked;
+    for (const tally of failure.others) tallies.add(tally, tally.nodes);
+  }
+  const [before, reasons] = [batch.world.get(auctions, workload.id)?.row.reasons, tallies.list()];
+  if (lot.patient && reasons.some(isUnheard)) return "undecided";
+  if (counted.size === 0 && before !== undefined) batch.add(AuctionClosed.of(workload.id, {}));
+  if (counted.size > 0 && isNews(before, reasons)) auction.recordFailure(asked, reasons);
+  return "decided";
+}

@@ -1,0 +1,45 @@
+/** Removes the rows that a workload needs no longer, and at last its own. */
+import type { DomainEvent } from "../kernel/event.ts";
+import type { World } from "../kernel/world.ts";
+import { PlacementAbandoned, PlacementForgotten } from "../placement/events.ts";
+import { VolumeDeletionOrdered, VolumeReleased } from "../volume/events.ts";
+import { volumes } from "../volume/state.ts";
+import { WorkloadPurged, WorkloadPurgeOrdered, WorkloadRetained, WorkloadRevisionsDropped } from "../workload/events.ts";
+import { candidateOf, presenceOf } from "./eligibility.ts";
+import type { Instance, Workload } from "./instances.ts";
+
+/** Of each instance, for their logs. */
+const endedKept = 3;
+
+export function cleanUp(
+  world: World,
+  { id, row }: Workload,
+  instances: readonly Instance[],
+  now: number,
+): readonly DomainEvent[] {
+  const isPurged = row.wanted === "purged";
+  const live = instances.flatMap(({ placements }) => placements.filter((each) => each.row.ended === null));
+  const events: DomainEvent[] = live
+    .filter((each) => presenceOf(world, each.row) === "gone")
+    .map((each) => PlacementAbandoned.of(each.id, {}));
+  for (const { inSpec, placements } of instances) {
+    const ended = placements.filter((each) => each.row.ended !== null);
+    for (const each of ended.slice(inSpec && !isPurged ? endedKept : 0)) events.push(PlacementForgotten.of(each.id, {}));
+  }
+
+  const revisions = row.earlier
+    .map(({ revision }) => revision)
+    .filter((revision) => live.every((each) => each.row.revision !== revision));
+  if (revisions.length > 0) events.push(WorkloadRevisionsDropped.of(id, { revisions }));
+
+  const data = world.by(volumes, "workload", id);
+  for (const volume of data) {
+    if (volume.row.wanted === "kept" && isPurged && live.length === 0) events.push(VolumeDeletionOrdered.of(volume.id, {}));
+    if (volume.row.wanted === "deleted" && candidateOf(world, volume.row.node) === undefined)
+      events.push(VolumeReleased.of(volume.id, {}));
+  }
+  if (row.purgeAt !== null && row.purgeAt <= now)
+    events.push((data.length > 0 ? WorkloadRetained : WorkloadPurgeOrdered).of(id, {}));
+  if (isPurged && live.length === 0 && data.length === 0) events.push(WorkloadPurged.of(id, {}));
+  return events;
+}

@@ -1,0 +1,46 @@
+/** The four nouns whose rules read each other's rows. */
+import { auctionEvents } from "../auction/events.ts";
+import { auctions, evolveAuction } from "../auction/state.ts";
+import { defineNoun } from "../kernel/noun.ts";
+import { placementRules } from "../placement/decide.ts";
+import { placementEvents } from "../placement/events.ts";
+import { evolvePlacement, placements } from "../placement/state.ts";
+import { placementView } from "../placement/view.ts";
+import { volumeEvents } from "../volume/events.ts";
+import { volumeBackup } from "../volume/restore.ts";
+import { evolveVolume, volumes } from "../volume/state.ts";
+import { volumeView } from "../volume/view.ts";
+import { workloadEvents } from "../workload/events.ts";
+import { workloadBackup } from "../workload/restore.ts";
+import { evolveWorkload, workloads } from "../workload/state.ts";
+import { auctionRules } from "./auction-rules.ts";
+import { workloadRoutes } from "./routes.ts";
+import { volumeRules, workloadRules } from "./workload-rules.ts";
+
+export const workload = defineNoun({
+  ...workloads,
+  events: workloadEvents,
+  commands: workloadRules,
+  evolve: evolveWorkload,
+  routes: [workloadRoutes],
+  backup: workloadBackup,
+});
+
+export const volume = defineNoun({
+  ...volumes,
+  events: volumeEvents,
+  commands: volumeRules,
+  evolve: evolveVolume,
+  view: volumeView,
+  backup: volumeBackup,
+});
+
+export const placement = defineNoun({
+  ...placements,
+  events: placementEvents,
+  commands: placementRules,
+  evolve: evolvePlacement,
+  view: placementView,
+});
+
+export const auction = defineNoun({ ...auctions, events: auctionEvents, commands: auctionRules, evolve: evolveAuction });

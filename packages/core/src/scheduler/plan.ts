@@ -1,0 +1,134 @@
+/** Compares a workload with its placements: what to stop and restart, and which instances need a node (docs/internals/workloads.md). */
+import { AuctionClosed } from "../auction/events.ts";
+import { auctions } from "../auction/state.ts";
+import { generations, isSettled } from "../generation/state.ts";
+import type { DomainEvent } from "../kernel/event.ts";
+import type { World } from "../kernel/world.ts";
+import { PlacementRestartOrdered, PlacementStopOrdered, type StopReason } from "../placement/events.ts";
+import type { Placement } from "../placement/state.ts";
+import { wantsInstances } from "../workload/state.ts";
+import { cleanUp } from "./clean-up.ts";
+import { candidateOf, mismatch, presenceOf } from "./eligibility.ts";
+import { instancesOf, isReady, type Instance, type Workload } from "./instances.ts";
+import { accountOf, charged, quotaExcess } from "./ledger.ts";
+import { advanceRun } from "./runs.ts";
+import { vacancyOf, type Obstacle, type Vacancy } from "./vacancy.ts";
+
+export interface Plan {
+  readonly instances: readonly Instance[];
+  /** Any first part of them may be written without the rest. */
+  readonly events: readonly DomainEvent[];
+  readonly vacancies: readonly Vacancy[];
+  /** One for each instance that needs a node and cannot be auctioned. */
+  readonly obstacles: readonly Obstacle[];
+}
+
+const unsettled: Obstacle = {
+  reason: "agents",
+  detail: "no agent has joined, or not all have reported since a recovery; see aether cluster status",
+};
+
+export function planOf(world: World, workload: Workload, now: number): Plan {
+  const instances = instancesOf(world, workload);
+  const planner = new Planner(world, workload, instances, now);
+  for (const instance of instances) planner.steer(instance);
+  const { events, vacancies, obstacles } = planner;
+  if (!isSettled(world)) {
+    // Where there never was an agent, nothing can be running.
+    const isUnplaced = world.count(generations) === 0;
+    return {
+      instances,
+      events: isUnplaced ? cleanUp(world, workload, instances, now) : [],
+      vacancies: [],
+      obstacles: [...obstacles, ...vacancies.map(() => unsettled)],
+    };
+  }
+  if (vacancies.length === 0 && world.get(auctions, workload.id) !== undefined) events.push(AuctionClosed.of(workload.id, {}));
+  return {
+    instances,
+    events: [...events, ...advanceRun(workload, instances, now), ...cleanUp(world, workload, instances, now)],
+    vacancies,
+    obstacles,
+  };
+}
+
+class Planner {
+  readonly events: DomainEvent[] = [];
+  readonly vacancies: Vacancy[] = [];
+  readonly obstacles: Obstacle[] = [];
+  readonly #world: World;
+  readonly #workload: Workload;
+  readonly #now: number;
+  /** How many more ready instances may go down, and how many more may get a second placement. */
+  #budget: number;
+  #surge: number;
+
+  constructor(world: World, workload: Workload, instances: readonly Instance[], now: number) {
+    [this.#world, this.#workload, this.#now] = [world, workload, now];
+    const { type, maxUnavailable } = workload.row.spec;
+    this.#budget = type === "job" ? Infinity : maxUnavailable - instances.filter((each) => this.#isDown(each)).length;
+    this.#surge = maxUnavailable - instances.filter(({ active }) => active.length > 1).length;
+  }
+
+  steer(instance: Instance): void {
+    const [current, ...older] = instance.active;
+    if (!instance.inSpec || !wantsInstances(this.#workload.row))
+      return instance.active.forEach((each) => this.#stop(each, "unwanted"));
+    if (current === undefined || presenceOf(this.#world, current.row) !== "present") return this.#open(instance);
+    if (isReady(this.#world, current)) for (const each of older) this.#stop(each, "replaced");
+
+    const { spec, revision, run } = this.#workload.row;
+    const isBehind = current.row.run !== run;
+    if (isBehind && current.row.revision !== revision) {
+      if (this.#mayTakeDown(current)) this.#stop(current, "updated");
+    } else if (isBehind) {
+      if (this.#mayTakeDown(current)) this.events.push(PlacementRestartOrdered.of(current.id, { run }));
+    } else if (spec.type === "service" && this.#mustLeave(current)) {
+      if (older.length === 0 && this.#mayOverlap(current)) {
+        if (this.#surge-- > 0) this.#open(instance);
+      } else if (this.#mayTakeDown(current)) this.#stop(current, "moved");
+    }
+  }
+
+  /** An instance that never had a node does not count, nor does a daemon's on a silent node: they would hold up every update. */
+  #isDown({ slot, inSpec, placements, active, finished }: Instance): boolean {
+    if (!inSpec || placements.length === 0 || finished?.row.ended === "succeeded") return false;
+    if (active.some((each) => isReady(this.#world, each))) return false;
+    return this.#workload.row.spec.type !== "daemon" || candidateOf(this.#world, slot)?.unavailable === null;
+  }
+
+  #mayTakeDown(placement: Placement): boolean {
+    return !isReady(this.#world, placement) || this.#budget-- > 0;
+  }
+
+  #mustLeave({ row }: Placement): boolean {
+    const node = candidateOf(this.#world, row.node);
+    return (
+      row.moving ||
+      node === undefined ||
+      node.unavailable === "duty" ||
+      mismatch(node, this.#workload.row.spec.constraints) !== null
+    );
+  }
+
+  /** One that does not serve has nothing to hand over. */
+  #mayOverlap(placement: Placement): boolean {
+    const { exclusive, tenant, reservation } = placement.row;
+    if (exclusive === true || !isReady(this.#world, placement)) return false;
+    return (
+      tenant === undefined ||
+      quotaExcess(this.#world, tenant, charged(accountOf(this.#world, "tenant", tenant), reservation)) === null
+    );
+  }
+
+  #open(instance: Instance): void {
+    const found = instance.finished === undefined ? vacancyOf(this.#world, this.#workload, instance, this.#now) : null;
+    if (found === null) return;
+    if ("slot" in found) this.vacancies.push(found);
+    else this.obstacles.push(found);
+  }
+
+  #stop({ id }: Placement, reason: StopReason): void {
+    this.events.push(PlacementStopOrdered.of(id, { reason }));
+  }
+}

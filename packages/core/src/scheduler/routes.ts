@@ -1,0 +1,125 @@
+/** The routes of workloads, placements and volumes. */
+import * as Schema from "effect/Schema";
+import type { Command } from "../kernel/command.ts";
+import { consistency, Count, listQuery, named, nextPage, TrueOrFalse, Written } from "../kernel/route-shapes.ts";
+import { readers, route, routeGroup } from "../kernel/route.ts";
+import { MovePlacement } from "../placement/commands.ts";
+import { placements } from "../placement/state.ts";
+import { DeleteVolume } from "../volume/commands.ts";
+import { Resources, WorkloadSpec } from "../workload-spec/spec.ts";
+import * as commands from "../workload/commands.ts";
+import { workloads } from "../workload/state.ts";
+import { isRemoved } from "../workload/transitions.ts";
+import { accountOf } from "./ledger.ts";
+import { InstanceShown, WorkloadShown, WorkloadSummary } from "./shapes.ts";
+import { showInstance, showWorkload, summaryOf } from "./show.ts";
+import { noWorkload } from "./workload-rules.ts";
+
+export const WorkloadsAnswer = named(
+  "Workloads",
+  Schema.Struct({ index: Count, workloads: Schema.Array(WorkloadSummary), ...nextPage }),
+);
+export const NodeInstances = named(
+  "NodeInstances",
+  Schema.Struct({ instances: Schema.Array(InstanceShown), reserved: Resources }),
+);
+
+const params = { name: Schema.String };
+const write = { method: "POST", roles: ["operator"], success: Written } as const;
+
+const verb = (word: string, summary: string, command: { unparsed(id: string, fields: object): Command }) =>
+  route({
+    ...write,
+    path: `/v1/workloads/{name}/${word}`,
+    summary,
+    params,
+    command: (_world, request) => command.unparsed(request.params.name, {}),
+  });
+
+export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.", {
+  list: route({
+    method: "GET",
+    path: "/v1/workloads",
+    roles: readers,
+    summary: "The workloads",
+    description:
+      "Sorted by name; each is at least as new as `index`. `removed=true` includes removed ones. `next` is the `after` of the next page.",
+    query: { ...listQuery, removed: Schema.optionalKey(TrueOrFalse), tenant: Schema.optionalKey(Schema.String) },
+    success: WorkloadsAnswer,
+    list: {
+      name: "workloads",
+      tables: [workloads],
+      show: (_rows, id, { query: { removed, tenant }, now }, world) => {
+        const workload = world.get(workloads, id);
+        if (workload === undefined || (tenant !== undefined && workload.row.spec.tenant !== tenant)) return undefined;
+        return isRemoved(workload.row.wanted) && removed !== "true" ? undefined : summaryOf(world, workload, now);
+      },
+    },
+  }),
+  get: route({
+    method: "GET",
+    path: "/v1/workloads/{name}",
+    roles: readers,
+    summary: "One workload with its instances",
+    params,
+    query: consistency,
+    success: WorkloadShown,
+    etag: true,
+    read: (world, { params: { name }, now }) => {
+      const workload = world.get(workloads, name);
+      return workload === undefined ? noWorkload(name) : showWorkload(world, workload, now);
+    },
+  }),
+  declare: route({
+    ...write,
+    method: "PUT",
+    path: "/v1/workloads/{name}",
+    summary: "Create or update a workload, and run it",
+    params,
+    payload: Schema.Struct({ spec: WorkloadSpec }),
+    command: (_world, request) => commands.DeclareWorkload.unparsed(request.params.name, request.payload),
+  }),
+  stop: verb("stop", "Stop its instances and free their reservations", commands.StopWorkload),
+  start: verb("start", "Run a stopped workload, or finished instances, again", commands.StartWorkload),
+  restart: verb("restart", "Restart its instances in place; run a scheduled job now", commands.RestartWorkload),
+  recover: verb("recover", "Bring back a removed workload, stopped", commands.RecoverWorkload),
+  remove: route({
+    ...write,
+    path: "/v1/workloads/{name}/remove",
+    summary: "Remove a workload; with `purge`, for good",
+    params,
+    payload: Schema.Struct(commands.removeFields),
+    command: (_world, request) => commands.RemoveWorkload.unparsed(request.params.name, request.payload),
+  }),
+  onNode: route({
+    method: "GET",
+    path: "/v1/nodes/{name}/instances",
+    roles: readers,
+    summary: "The instances that hold a reservation on a node",
+    params,
+    query: consistency,
+    success: NodeInstances,
+    read: (world, { params: { name } }) => {
+      const { cpuMillis, memoryBytes, diskBytes } = accountOf(world, "node", name).reserved;
+      return {
+        instances: world.by(placements, "node", name).map((each) => showInstance(world, each)),
+        reserved: { cpuMillis, memoryBytes, diskBytes },
+      };
+    },
+  }),
+  move: route({
+    ...write,
+    path: "/v1/placements/{id}/move",
+    summary: "Auction an instance among the other nodes",
+    params: { id: Schema.String },
+    command: (_world, request) => MovePlacement.unparsed(request.params.id, {}),
+  }),
+  deleteVolume: route({
+    ...write,
+    method: "DELETE",
+    path: "/v1/volumes/{id}",
+    summary: "Delete a volume and its data",
+    params: { id: Schema.String },
+    command: (_world, request) => DeleteVolume.unparsed(request.params.id, {}),
+  }),
+});

@@ -1,0 +1,99 @@
+/** An instance that needs a node, and what stands in the way of its auction. */
+import { agents } from "../agent/state.ts";
+import type { Reason } from "../auction/reasons.ts";
+import type { World } from "../kernel/world.ts";
+import type { Placement } from "../placement/state.ts";
+import { volumesOf } from "../volume/state.ts";
+import { candidateOf, ineligibility, presenceOf } from "./eligibility.ts";
+import { isExclusive, type Instance, type Workload } from "./instances.ts";
+
+export interface Vacancy {
+  readonly slot: string;
+  readonly serial: number;
+  /** The only node that can take it: a daemon's, or that of its volumes. */
+  readonly node: string | undefined;
+  /** Besides those of its template. */
+  readonly needs: readonly string[];
+  readonly avoid: readonly string[];
+  /** The placement that it takes over from. */
+  readonly replaces: Placement | undefined;
+  readonly refusals: number;
+}
+
+/** `until`: when it ends by itself. */
+export type Obstacle = Reason & { readonly until?: number };
+
+const avoidedMs = 30_000;
+const refusalsAtOnce = 3;
+const [refusedMs, refusedMsMax] = [5_000, 900_000];
+/** An agent names only so many. */
+const straysMax = 100;
+
+/** Null: a node in contact is stopping the placement before, and its receipt will follow. */
+export function vacancyOf(
+  world: World,
+  { id, row: { spec, run } }: Workload,
+  instance: Instance,
+  now: number,
+): Vacancy | Obstacle | null {
+  const { slot, placements, active } = instance;
+  const name = `${id}.${slot}`;
+  const holder = placements.find(({ row }) => row.ended === null && (row.exclusive === true || isExclusive(spec)))?.row;
+  if (holder !== undefined)
+    return presenceOf(world, holder) === "present" ? null : { reason: "lost", detail: unprovenText(name, holder.node) };
+  const [last] = placements;
+  if (last?.row.ended === null && last.row.stop !== null && presenceOf(world, last.row) === "present") return null;
+  const stray = spec.template.singleton ? strayNode(world, name) : undefined;
+  if (stray !== undefined) return { reason: "stray", detail: unprovenText(name, stray) };
+
+  const refusals = last?.row.ended === "refused" && last.row.run === run ? (last.row.refusals ?? 0) + 1 : 0;
+  const until = (last?.row.since ?? 0) + Math.min(refusedMsMax, refusedMs * 2 ** (refusals - refusalsAtOnce));
+  if (refusals >= refusalsAtOnce && now < until)
+    return {
+      reason: "refused",
+      detail: `${refusals} times in a row, last by ${last?.row.node}: ${last?.row.report?.state.message}`,
+      until,
+    };
+
+  const data = volumesOf(world, id, slot, spec.template.volumes);
+  const node = spec.type === "daemon" ? slot : data[0]?.row.node;
+  for (const volume of data) {
+    const candidate = candidateOf(world, volume.row.node);
+    const why = candidate === undefined ? "gone" : ineligibility(candidate, spec.constraints);
+    if (volume.row.wanted === "deleted")
+      return { reason: "volume", detail: `${volume.id} is being deleted on ${volume.row.node}` };
+    if (why !== null || volume.row.node !== node)
+      return {
+        reason: "volume",
+        detail: `${volume.id} is on ${volume.row.node}, which ${volumeNodeText[why ?? "apart"] ?? "does not match"}`,
+      };
+  }
+  const isAvoided = ({ row }: Placement): boolean =>
+    row.ended === null ? row.moving : (row.moving || (row.ended === "refused" && row.run === run)) && now < row.since + avoidedMs;
+  return {
+    slot,
+    serial: (last?.row.serial ?? 0) + 1,
+    node,
+    needs: data.flatMap((volume) => (volume.row.used ? `volume:${volume.row.driver}:${volume.id}` : [])),
+    avoid: node === undefined ? placements.filter(isAvoided).map(({ row }) => row.node) : [],
+    replaces: active[0],
+    refusals,
+  };
+}
+
+const volumeNodeText: Readonly<Record<string, string>> = {
+  gone: "is no node any more",
+  duty: "is not on duty",
+  contact: "cannot be reached",
+  apart: "does not hold its other volumes",
+};
+
+const unprovenText = (instance: string, node: string): string =>
+  `${instance} may still run on ${node}. If that box is off for good: aether node shutdown ${node} --force --reason TEXT`;
+
+/** After a recovery a node may run a placement of which the cluster has no row. */
+const strayNode = (world: World, instance: string): string | undefined =>
+  world.by(agents, "has", "strays").find(({ row }) => {
+    const strays = row.report?.state.strays ?? [];
+    return strays.length >= straysMax || strays.some((thing) => thing.startsWith(`placement/${instance}.`));
+  })?.id;

@@ -1,0 +1,150 @@
+/** The rules of workloads and volumes. They stand here because they read placements, which build on both. */
+import { artifacts } from "../artifact/state.ts";
+import { AuctionClosed } from "../auction/events.ts";
+import { auctions } from "../auction/state.ts";
+import { reject, type Command, type Decide, type Decision, type Rejection } from "../kernel/command.ts";
+import type { DomainEvent } from "../kernel/event.ts";
+import type { World } from "../kernel/world.ts";
+import { PlacementRetired } from "../placement/events.ts";
+import { placements, workloadOf } from "../placement/state.ts";
+import { tenants } from "../tenant/state.ts";
+import { DeleteVolume, ReportVolume } from "../volume/commands.ts";
+import { VolumeDeleted, VolumeDeletionOrdered } from "../volume/events.ts";
+import { volumes } from "../volume/state.ts";
+import { artifactsOf } from "../workload-spec/artifacts.ts";
+import { specFaults } from "../workload-spec/rules.ts";
+import type { WorkloadSpec } from "../workload-spec/spec.ts";
+import * as commands from "../workload/commands.ts";
+import * as events from "../workload/events.ts";
+import { eventsTo, obstacle } from "../workload/restore.ts";
+import { workloads } from "../workload/state.ts";
+import { allows, isRemoved, type Step } from "../workload/transitions.ts";
+import { instancesOf, type Workload } from "./instances.ts";
+import { planOf } from "./plan.ts";
+
+const nothing: Decision = { events: [] };
+const workloadsMax = 100_000;
+const stepsMax = 1_000;
+
+export const noWorkload = (name: string): Rejection =>
+  reject("not_found", `there is no workload ${name}`, "aether workload list shows the workloads");
+
+export const workloadRules = [
+  commands.DeclareWorkload.decidedBy((world, { id, spec }) => {
+    const refusal = refusalOf(world, id, spec);
+    if (refusal !== null) return refusal;
+    const changes = eventsTo(id, world.get(workloads, id)?.row, { spec, state: "running" });
+    // The reasons on record are those of another spec.
+    return {
+      events: changes.length > 0 && world.get(auctions, id) !== undefined ? [...changes, AuctionClosed.of(id, {})] : changes,
+    };
+  }),
+  commands.StartWorkload.decidedBy(
+    withWorkload((workload, _command, world) => {
+      const { wanted, outcome, spec } = workload.row;
+      if (wanted !== "running" || (outcome !== null && spec.schedule === undefined))
+        return step(workload, events.WorkloadStarted);
+      if (outcome !== null) return nothing;
+      return {
+        events: instancesOf(world, workload).flatMap(({ finished }) =>
+          finished === undefined ? [] : PlacementRetired.of(finished.id, {}),
+        ),
+      };
+    }),
+  ),
+  commands.StopWorkload.decidedBy(
+    withWorkload((workload) => (workload.row.wanted === "stopped" ? nothing : step(workload, events.WorkloadStopped))),
+  ),
+  commands.RestartWorkload.decidedBy(withWorkload((workload) => step(workload, events.WorkloadRestarted))),
+  commands.RecoverWorkload.decidedBy(
+    withWorkload((workload) => (isRemoved(workload.row.wanted) ? step(workload, events.WorkloadRecovered) : nothing)),
+  ),
+  commands.RemoveWorkload.decidedBy(
+    withWorkload((workload, command, world) => {
+      const { id, row } = workload;
+      if (command.purge !== true) return isRemoved(row.wanted) ? nothing : step(workload, events.WorkloadRemoved);
+      if (row.wanted === "purged") return nothing;
+      if (command.volumes !== true && world.countBy(volumes, "workload", id) > 0)
+        return reject(
+          "conflict",
+          `workload ${id} has volumes`,
+          `to delete their data too: aether workload remove ${id} --purge --volumes`,
+        );
+      return step(workload, events.WorkloadPurgeOrdered);
+    }),
+  ),
+  commands.ReconcileWorkload.decidedBy((world, { id }, { at }) => {
+    const workload = world.get(workloads, id);
+    return workload === undefined ? nothing : { events: planOf(world, workload, at).events.slice(0, stepsMax) };
+  }),
+];
+
+export const volumeRules = [
+  DeleteVolume.decidedBy((world, { id }) => {
+    const [row, workload] = [world.get(volumes, id)?.row, workloadOf(id)];
+    if (row === undefined)
+      return reject("not_found", `there is no volume ${id}`, "aether workload show NAME lists a workload's volumes");
+    const user = world.by(placements, "node", row.node).find((each) => id.startsWith(`${each.row.workload}.${each.row.slot}.`));
+    if (user !== undefined)
+      return reject("conflict", `${user.id} may be using volume ${id}`, `stop it first: aether workload stop ${workload}`);
+    return row.wanted === "deleted" ? nothing : { events: [VolumeDeletionOrdered.of(id, {})] };
+  }),
+  ReportVolume.decidedBy((world, { id, state }, { actor }) => {
+    const row = world.get(volumes, id)?.row;
+    return row?.node === actor.name && row.wanted === "deleted" && row.index === state.deleted
+      ? { events: [VolumeDeleted.of(id, {})] }
+      : nothing;
+  }),
+];
+
+function refusalOf(world: World, id: string, spec: WorkloadSpec): Rejection | null {
+  const row = world.get(workloads, id)?.row;
+  const faults = specFaults(spec);
+  if (faults[0] !== undefined)
+    return reject("invalid", `workload ${id}: ${faults.map(({ message }) => message).join("; ")}`, faults[0].hint);
+  const why = obstacle(row, spec);
+  if (why !== undefined)
+    return reject(
+      "conflict",
+      `workload ${id} exists: ${why}`,
+      `choose another name, or first: aether workload remove ${id} --purge`,
+    );
+  if (row === undefined && world.count(workloads) >= workloadsMax)
+    return reject("too_large", `a cluster has at most ${workloadsMax} workloads`, "purge some first");
+  if (spec.tenant !== undefined && world.get(tenants, spec.tenant) === undefined)
+    return reject("not_found", `there is no tenant ${spec.tenant}`, "create it first");
+  const missing = artifactsOf(spec.template).find(({ digest }) => world.get(artifacts, digest) === undefined);
+  if (missing !== undefined)
+    return reject("not_found", `there is no artifact ${missing.digest}`, "aether artifact upload FILE adds one");
+  for (const volume of world.by(volumes, "workload", id)) {
+    const asked = spec.template.volumes.find(({ name }) => volume.id.endsWith(`.${name}`));
+    if (asked !== undefined && (asked.sizeBytes !== volume.row.sizeBytes || asked.driver !== volume.row.driver))
+      return reject(
+        "conflict",
+        `volume ${volume.id} exists, and its size and driver cannot change`,
+        "add a volume of another name, and copy the data",
+      );
+  }
+  return null;
+}
+
+function withWorkload<C extends Command>(rule: (workload: Workload, command: C, world: World) => Decision): Decide<C> {
+  return (world, command) => {
+    const workload = world.get(workloads, command.id);
+    return workload === undefined ? noWorkload(command.id) : rule(workload, command, world);
+  };
+}
+
+function step(
+  { id, row: { wanted } }: Workload,
+  event: { readonly type: Step; of(id: string, payload: object): DomainEvent },
+): Decision {
+  if (allows(wanted, event.type)) return { events: [event.of(id, {})] };
+  if (wanted === "purged")
+    return reject("illegal_transition", `workload ${id} is being purged`, "when that has ended: aether run FILE");
+  return reject(
+    "illegal_transition",
+    `workload ${id} is ${wanted}`,
+    wanted === "removed" ? `aether workload recover ${id}` : `aether workload start ${id}`,
+  );
+}

@@ -1,0 +1,18 @@
+import { declaredBackup } from "../kernel/declared-backup.ts";
+import { defineNoun } from "../kernel/noun.ts";
+import { tenantRules } from "./decide.ts";
+import { Tenant, tenantEvents, TenantRemoved, TenantSet } from "./events.ts";
+import { evolveTenant, tenants } from "./state.ts";
+
+export const tenant = defineNoun({
+  ...tenants,
+  events: tenantEvents,
+  commands: tenantRules,
+  evolve: evolveTenant,
+  backup: declaredBackup(
+    "tenants",
+    Tenant,
+    (id, row) => TenantSet.of(id, { tenant: row }),
+    (id) => TenantRemoved.of(id, {}),
+  ),
+});

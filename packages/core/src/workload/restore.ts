@@ -1,0 +1,56 @@
+/** A workload in a backup. One that the backup lacks is removed, never purged: it can be recovered, and keeps its volumes. */
+import * as Schema from "effect/Schema";
+import { isSameJson } from "../kernel/canonical-json.ts";
+import { decoded } from "../kernel/declared-backup.ts";
+import type { DomainEvent } from "../kernel/event.ts";
+import type { BackupCodec } from "../kernel/noun.ts";
+import { specFaults } from "../workload-spec/rules.ts";
+import { WorkloadSpec } from "../workload-spec/spec.ts";
+import { WorkloadDeclared, WorkloadRecovered, WorkloadRemoved, WorkloadStarted, WorkloadStopped } from "./events.ts";
+import type { WorkloadRow } from "./state.ts";
+import { isRemoved } from "./transitions.ts";
+
+const Desired = Schema.Struct({ spec: WorkloadSpec, state: Schema.Literals(["running", "stopped", "removed"]) });
+export type Desired = typeof Desired.Type;
+
+export const workloadBackup: BackupCodec<WorkloadRow> = {
+  folder: "workloads",
+  v: 1,
+  upcast: {},
+  wanted: (row): Desired => ({ spec: row.spec, state: desiredState(row) }),
+  observed: ({ spec: _spec, ...observed }) => observed,
+  row: (wanted, observed) => ({ spec: (wanted as Desired).spec, ...(observed as Omit<WorkloadRow, "spec">) }),
+  restore: (id, now, wanted) => {
+    if (wanted === undefined) return now === undefined || isRemoved(now.wanted) ? [] : [WorkloadRemoved.of(id, {})];
+    return decoded(
+      Desired,
+      wanted,
+      (desired) => obstacle(now, desired.spec) ?? specFaults(desired.spec)[0]?.message ?? eventsTo(id, now, desired),
+    );
+  },
+};
+
+/** A job that has finished must not run again in a cluster made from the backup. */
+function desiredState({ wanted, outcome, spec }: WorkloadRow): Desired["state"] {
+  if (isRemoved(wanted)) return "removed";
+  return wanted === "stopped" || (outcome !== null && spec.schedule === undefined) ? "stopped" : "running";
+}
+
+/** Why this row cannot take this spec. */
+export function obstacle(row: WorkloadRow | undefined, spec: WorkloadSpec): string | undefined {
+  if (row === undefined) return undefined;
+  if (row.wanted === "purged") return "it is being purged";
+  if (row.spec.tenant !== spec.tenant) return "its tenant cannot change";
+  return row.spec.type === spec.type ? undefined : `it is a ${row.spec.type}, and its type cannot change`;
+}
+
+export function eventsTo(id: string, row: WorkloadRow | undefined, { spec, state }: Desired): readonly DomainEvent[] {
+  const from = row?.wanted ?? "running";
+  const events: DomainEvent[] = row !== undefined && isSameJson(row.spec, spec) ? [] : [WorkloadDeclared.of(id, { spec })];
+  if (from === state) return events;
+  if (from === "removed") events.push(WorkloadRecovered.of(id, {}));
+  if (state === "running") events.push(WorkloadStarted.of(id, {}));
+  else if (state === "removed") events.push(WorkloadRemoved.of(id, {}));
+  else if (from === "running") events.push(WorkloadStopped.of(id, {}));
+  return events;
+}

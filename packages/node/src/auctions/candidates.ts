@@ -1,0 +1,70 @@
+/** The leader's copy of the nodes that may be asked, and the fair selection among them. */
+import { agents } from "@aether/core/agent/state";
+import type { Selection } from "@aether/core/auction/commands";
+import { Tallies } from "@aether/core/auction/reasons";
+import type { World } from "@aether/core/kernel/world";
+import { rulesOf } from "@aether/core/pool/state";
+import { candidateOf, ineligibility, type Candidate } from "@aether/core/scheduler/eligibility";
+import type { Constraints } from "@aether/core/workload-spec/spec";
+
+export class Candidates {
+  readonly #world: World;
+  /** The one that has not been asked for longest comes first. */
+  readonly #nodes = new Map<string, Candidate>();
+  /** Of each agent, what plans depend on. Most changes of its row are receipts that leave this as it is. */
+  readonly #seen = new Map<string, string>();
+  /** They have gained room, or are about to, since they were last asked. */
+  readonly #preferred = new Set<string>();
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** Reads the agent's row again. True when that matters to workloads. */
+  refresh(name: string): boolean {
+    const [row, candidate] = [this.#world.get(agents, name)?.row, candidateOf(this.#world, name)];
+    const facts = row && JSON.stringify([candidate, row.contact, row.left, row.handover, row.report?.state.strays]);
+    if (facts === this.#seen.get(name)) return false;
+    if (facts === undefined) this.#seen.delete(name);
+    else this.#seen.set(name, facts);
+    if (candidate === undefined) this.#nodes.delete(name);
+    else this.#nodes.set(name, candidate);
+    this.prefer(name);
+    return true;
+  }
+
+  refreshAll(): void {
+    for (const name of new Set([...this.#seen.keys(), ...Array.from(this.#world.all(agents), ({ id }) => id).toSorted()]))
+      this.refresh(name);
+  }
+
+  prefer(name: string): void {
+    if (this.#nodes.has(name)) this.#preferred.add(name);
+    else this.#preferred.delete(name);
+  }
+
+  /** All that match, up to the pool's limit. Beyond it half the places go to preferred nodes, and the rest in turn. */
+  select(constraints: Constraints): Selection {
+    const [eligible, others] = [new Array<string>(), new Tallies()];
+    for (const node of this.#nodes.values()) {
+      const reason = ineligibility(node, constraints);
+      if (reason === null) eligible.push(node.name);
+      else others.add({ reason });
+    }
+    const { biddersMax } = rulesOf(this.#world, constraints.pool);
+    const preferred = eligible.filter((name) => this.#preferred.has(name)).slice(0, biddersMax >> 1);
+    const nodes = [...new Set([...preferred, ...eligible.slice(0, biddersMax)])].slice(0, biddersMax).toSorted();
+    if (eligible.length > nodes.length) others.add({ reason: "not-asked" }, eligible.length - nodes.length);
+    if (this.#nodes.size === 0) others.add({ reason: "agents", detail: "the cluster has none; see aether agent join --help" }, 0);
+    return { nodes, others: others.list() };
+  }
+
+  /** Puts them at the end of the queue. */
+  asked(names: Iterable<string>): void {
+    for (const name of names) {
+      const node = this.#nodes.get(name);
+      this.#preferred.delete(name);
+      if (node !== undefined && this.#nodes.delete(name)) this.#nodes.set(name, node);
+    }
+  }
+}

@@ -1,0 +1,73 @@
+/** The workloads that wait for an auction, and when each is next. Times are those of the leader's monotonic clock. */
+import { retryMs } from "@aether/core/scheduler/show";
+import type { Workload } from "@aether/core/scheduler/instances";
+import type { Vacancy } from "@aether/core/scheduler/vacancy";
+
+export interface Entry {
+  readonly workload: Workload;
+  readonly vacancies: readonly Vacancy[];
+  /** Infinity while it is being auctioned. */
+  dueAt: number;
+  tries: number;
+}
+
+/** For each try so far, while some node has not been heard. */
+const [unheardMs, unheardMsMax] = [150, 500];
+
+const sameVacancies = (a: readonly Vacancy[], b: readonly Vacancy[]): boolean =>
+  a.length === b.length && a.every(({ slot, serial }, at) => slot === b[at]?.slot && serial === b[at].serial);
+
+export class AuctionQueue {
+  readonly #entries = new Map<string, Entry>();
+  /** The rest of a round. It ends before the next begins, so that many hopeless workloads cannot starve those of lower priority. */
+  #round = new Set<string>();
+
+  /** A workload is due at once unless it asks for the same as before. */
+  put(workload: Workload, vacancies: readonly Vacancy[]): void {
+    const before = this.#entries.get(workload.id);
+    if (vacancies.length === 0) return this.delete(workload.id);
+    if (before?.workload.index === workload.index && sameVacancies(before.vacancies, vacancies)) return;
+    this.#entries.set(workload.id, { workload, vacancies, dueAt: -Infinity, tries: 0 });
+  }
+
+  delete(name: string): void {
+    this.#entries.delete(name);
+    this.#round.delete(name);
+  }
+
+  names(): Iterable<string> {
+    return this.#entries.keys();
+  }
+
+  /** Makes all due, also those whose auction is under way. */
+  capacityChanged(): void {
+    for (const entry of this.#entries.values()) entry.dueAt = -Infinity;
+  }
+
+  nextDue(): number {
+    let next = Infinity;
+    for (const { dueAt } of this.#entries.values()) next = Math.min(next, dueAt);
+    return next;
+  }
+
+  /** In the order of service. `holding` keep room that they have preempted, so they take part whenever others do. */
+  due(now: number, holding: readonly string[]): readonly Entry[] {
+    if (this.#round.size === 0)
+      this.#round = new Set([...this.#entries].flatMap(([name, { dueAt }]) => (dueAt <= now ? name : [])));
+    if (this.#round.size === 0) return [];
+    return [...new Set([...holding, ...this.#round])]
+      .flatMap((name) => this.#entries.get(name) ?? [])
+      .toSorted(({ workload: a }, { workload: b }) => b.row.spec.priority - a.row.spec.priority || a.index - b.index);
+  }
+
+  begin(entry: Entry): void {
+    entry.dueAt = Infinity;
+  }
+
+  end(entry: Entry, result: "decided" | "undecided" | "unserved", now: number): void {
+    if (result === "unserved") return void (entry.dueAt = -Infinity);
+    this.#round.delete(entry.workload.id);
+    entry.dueAt = Math.min(entry.dueAt, now + (result === "decided" ? retryMs : Math.min(unheardMsMax, unheardMs * entry.tries)));
+    entry.tries += 1;
+  }
+}
