@@ -34,6 +34,8 @@ const plannedMax = 5_000;
 /** After a batch that changed nothing, and after one that the store refused. */
 const [idleMs, refusedMs] = [20, 200];
 const holdingMax = 8;
+/** A plan reads all of a workload's instances, so a large one is not planned for each receipt. */
+const [largeInstances, pauseMsPerInstance] = [100, 0.1];
 
 export const workloadController = (ports: AuctionPorts): NodeController => ({
   name: "workloads",
@@ -51,6 +53,8 @@ class Scheduler implements Reconciler {
   readonly #dirty = new Set<string>();
   /** Workloads whose command is in flight. They are planned again after it. */
   readonly #reconciling = new Set<string>();
+  /** Large workloads, and when they may be planned again. */
+  readonly #paused = new Map<string, number>();
   /** Workloads with an obstacle, and the cluster time at which it ends by itself. */
   readonly #blocked = new Map<string, number>();
   /** Infinity while a batch is under way. */
@@ -67,7 +71,7 @@ class Scheduler implements Reconciler {
     if (this.#errors.length > 0) throw this.#errors.pop();
     this.#notice(wakeup);
     const evacuations = this.#evacuations();
-    for (const [name, until] of this.#blocked) if (until <= now) this.#dirty.add(name);
+    for (const [name, until] of this.#blocked) if (until <= now && this.#blocked.delete(name)) this.#dirty.add(name);
     this.#plan(now);
     for (const until of this.#blocked.values()) this.#context.wakeIn(until - now);
     const waitMs = Math.max(this.#nextBatchAt, this.#queue.nextDue()) - this.#p.timers.now();
@@ -125,10 +129,15 @@ class Scheduler implements Reconciler {
   }
 
   #plan(now: number): void {
+    const time = this.#p.timers.now();
+    for (const [name, until] of this.#paused) {
+      if (until <= time) this.#paused.delete(name);
+      else this.#context.wakeIn(until - time);
+    }
     let planned = 0;
     for (const name of this.#dirty) {
       if (planned >= plannedMax) return this.#context.wake();
-      if (this.#reconciling.has(name)) continue;
+      if (this.#reconciling.has(name) || this.#paused.has(name)) continue;
       this.#dirty.delete(name);
       this.#blocked.delete(name);
       const workload = this.#world.get(workloads, name);
@@ -138,6 +147,7 @@ class Scheduler implements Reconciler {
       }
       const { instances, events, vacancies, obstacles } = planOf(this.#world, workload, now);
       planned += 1 + instances.length;
+      if (instances.length > largeInstances) this.#paused.set(name, time + instances.length * pauseMsPerInstance);
       this.#queue.put(workload, vacancies);
       if (obstacles.length > 0) this.#blocked.set(name, Math.min(...obstacles.map(({ until = Infinity }) => until)));
       if (events.length > 0) void this.#reconcileWorkload(name, now);
