@@ -9,6 +9,8 @@ export interface Platform {
 
 /** Modules that the bundle leaves to node (.ci/build.ts, `external`), of those that the daemon uses. */
 const native = ["classic-level", "msgpackr-extract"];
+/** Taken along where they are installed: the daemon can do without. */
+const nativeOptional = ["node-pty"];
 const modulesMax = 1_000;
 const depthMax = 16;
 
@@ -55,7 +57,8 @@ function placeModules(from: string): readonly Placed[] {
     return [{ folder: needed.folder, place }];
   };
   const top: Placed = { folder: from, place: "" };
-  const queue = native.flatMap((name) => put({ name, folder: requireModule(from, name) }, top));
+  const names = [...native, ...nativeOptional.filter((name) => findModule(from, name) !== null)];
+  const queue = names.flatMap((name) => put({ name, folder: requireModule(from, name) }, top));
   // All that one module needs is placed before what those need, so nothing gets in between another and what it sees.
   for (const next of queue) {
     if (queue.length > modulesMax) throw new Error(`more than ${modulesMax} modules are needed`);
