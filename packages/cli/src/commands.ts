@@ -1,4 +1,5 @@
 /** Every command of `aether`, as data: a table for each group. What a command does is loaded only when it runs. */
+import { accessCommands } from "./access/commands.ts";
 import { boxCommands } from "./agent/box-commands.ts";
 import { agentCommands } from "./agent/commands.ts";
 import { tokenCommands } from "./agent-token/commands.ts";
@@ -91,6 +92,7 @@ export const commands: readonly CommandSpec[] = [
   ...tokenCommands,
   ...agentCommands,
   ...boxCommands,
+  ...accessCommands,
   ...hostCommands,
   ...settingCommands,
   ...artifactCommands,

@@ -63,6 +63,8 @@ export const eventCatalog: ReadonlyMap<string, { readonly noun: string; readonly
   ["MemberUpgraded", { noun: "upgrade", times: [] }],
   ["UpgradeStopped", { noun: "upgrade", times: [] }],
   ["UpgradeCompleted", { noun: "upgrade", times: [] }],
+  ["AccessOpened", { noun: "access", times: [] }],
+  ["AccessClosed", { noun: "access", times: [] }],
   ["AgentTokenCreated", { noun: "agent-token", times: ["expires"] }],
   ["AgentTokenUsed", { noun: "agent-token", times: [] }],
   ["AgentTokenRevoked", { noun: "agent-token", times: [] }],

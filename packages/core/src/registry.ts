@@ -1,4 +1,5 @@
 /** Everything Aether knows: a noun is a folder here and one line below. */
+import { access } from "./access/access.ts";
 import { agent } from "./agent/agent.ts";
 import { agentToken } from "./agent-token/agent-token.ts";
 import { artifact } from "./artifact/artifact.ts";
@@ -28,6 +29,7 @@ const nouns: readonly Noun[] = [
   instanceCondition,
   operator,
   upgrade,
+  access,
   agentToken,
   agent,
   generation,

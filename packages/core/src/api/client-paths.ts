@@ -68,6 +68,11 @@ export const apiPaths = {
     upload: "/v1/member/bundle",
     download: (id: string) => `/v1/member/releases/${encode(id)}`,
   },
+  access: {
+    logs: (name: string) => `/v1/workloads/${encode(name)}/logs`,
+    exec: (name: string) => `/v1/workloads/${encode(name)}/exec`,
+    relay: (name: string) => `/v1/peer/streams/${encode(name)}`,
+  },
   agentTokens: {
     list: "/v1/agent-tokens",
     create: "/v1/agent-tokens",

@@ -68,9 +68,9 @@ export class Agent {
   }
 
   /** What a connection beside the session needs. */
-  get access(): Pick<AgentIdentity, "ca" | "certificate" | "addresses"> {
+  get access(): AgentIdentity {
     const { identity, view } = this.#told;
-    return { ca: identity.ca, certificate: identity.certificate, addresses: dialAddresses(identity.addresses, view) };
+    return { ...identity, addresses: dialAddresses(identity.addresses, view) };
   }
 
   start(): void {

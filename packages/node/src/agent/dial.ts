@@ -6,15 +6,21 @@ import { memberFrameBytesMax, type Link } from "@aether/core/agent-protocol/fram
 import { parseAddress } from "@aether/core/kernel/address";
 import { WebSocket } from "ws";
 import { clusterOfMember, keysOf } from "./keys.ts";
-import type { AgentPorts, DialEvents } from "./ports.ts";
+import type { AgentIdentity, DialEvents } from "./ports.ts";
 
 /** The id of the server's cluster, or why it is not believed. */
 export type ServerCheck = (socket: TLSSocket) => string | Error;
 
+/** With `stream` the websocket is no session: it is opened at that path, and handed over. */
+interface LinkEvents extends DialEvents {
+  readonly stream?: { readonly path: string; take(websocket: WebSocket): void };
+}
+
+const streamDialMs = 5_000;
 const apiPort = "this is not the member's port for agents";
 
 /** For the holder of this private key. A member's API port leads on to its port for agents. */
-export function makeDial(key: string): AgentPorts["dial"] {
+export function makeDial(key: string): (address: string, identity: AgentIdentity, events: LinkEvents) => Link {
   let parsed: { readonly cert: string; readonly context: SecureContext; readonly caKeys: readonly KeyObject[] } | undefined;
   return (address, { ca, certificate: cert }, events) => {
     // An empty `ca` keeps the system's authorities from being loaded, and the CA from being sent along.
@@ -38,7 +44,36 @@ export function makeDial(key: string): AgentPorts["dial"] {
   };
 }
 
-export function openLink(address: string, secureContext: SecureContext, check: ServerCheck, events: DialEvents): Link {
+/** A stream's websocket at a member of the agent's own cluster. It is paused, so that no frame comes before its reader. */
+export function dialStream(
+  dial: ReturnType<typeof makeDial>,
+  address: string,
+  identity: AgentIdentity,
+  path: string,
+): Promise<WebSocket> {
+  return new Promise((resolve, reject) => {
+    let websocket: WebSocket;
+    const onClose = (why: string): void => {
+      link.close();
+      reject(new Error(`cannot dial ${address}: ${why}`));
+    };
+    const timer = setTimeout(onClose, streamDialMs, "it does not answer").unref();
+    const onOpen = (clusterId: string): void => {
+      clearTimeout(timer);
+      if (clusterId !== identity.clusterId) return onClose("it is of another cluster");
+      websocket.pause();
+      resolve(websocket);
+    };
+    const link = dial(address, identity, {
+      stream: { path, take: (made) => (websocket = made) },
+      onOpen,
+      onClose,
+      onFrame: () => undefined,
+    });
+  });
+}
+
+export function openLink(address: string, secureContext: SecureContext, check: ServerCheck, events: LinkEvents): Link {
   const { host, port } = parseAddress(address) ?? { host: "invalid", port: 1 };
   // `check` replaces OpenSSL's verdict, which would go by this machine's clock. "http/1.1" lets a member's API port show who it is.
   const socket = connect({ host, port, secureContext, rejectUnauthorized: false, ALPNProtocols: [sessionAlpn, "http/1.1"] });
@@ -59,12 +94,13 @@ export function openLink(address: string, secureContext: SecureContext, check: S
     if (clusterId instanceof Error) return fail(clusterId.message);
     if (socket.alpnProtocol !== sessionAlpn) return fail(apiPort);
     socket.setNoDelay();
-    websocket = new WebSocket(`wss://member${sessionPath}`, {
+    websocket = new WebSocket(`wss://member${events.stream?.path ?? sessionPath}`, {
       createConnection: () => socket,
       perMessageDeflate: false,
       maxPayload: memberFrameBytesMax,
     });
     websocket.on("open", () => open && events.onOpen(clusterId));
+    events.stream?.take(websocket);
     websocket.on("message", (data: Buffer, isBinary) => open && !isBinary && events.onFrame(data.toString()));
     websocket.on("error", (error) => fail(causeOf(error)));
     websocket.on("close", () => fail("the member closed the connection"));

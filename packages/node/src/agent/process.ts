@@ -7,7 +7,7 @@ import { Agent } from "./agent.ts";
 import { ArtifactCache } from "./artifact-cache.ts";
 import { bootClock } from "./boot-clock.ts";
 import { serveControl, type AgentStatus, type ControlRequest } from "./control.ts";
-import { makeDial } from "./dial.ts";
+import { dialStream, makeDial } from "./dial.ts";
 import type { AgentFolder } from "./folder.ts";
 import { AgentFault, type AgentHost } from "./host.ts";
 import { joinCluster } from "./join-cluster.ts";
@@ -19,6 +19,7 @@ import { NodeWork } from "./node-work.ts";
 import type { AgentIdentity, AgentPorts, Ending, View } from "./ports.ts";
 import { addressTowards } from "./resources/addresses.ts";
 import { endWork } from "./resources/end-work.ts";
+import { AgentStreams } from "./streams/serve.ts";
 import { Sampler } from "./telemetry/sampler.ts";
 import { emptyView, ownView } from "./view.ts";
 
@@ -91,6 +92,8 @@ export class AgentProcess {
     if (signal.aborted) return work.close().then(() => "stopped");
     const ended = Promise.withResolvers<Outcome>();
     signal.addEventListener("abort", () => ended.resolve("stopped"));
+    const dial = makeDial(key);
+    const streams = new AgentStreams(work);
     let saving = Promise.resolve();
     const ports: AgentPorts = {
       version,
@@ -100,13 +103,14 @@ export class AgentProcess {
       work,
       clock: this.#clock,
       random: Math.random,
-      dial: makeDial(key),
+      dial,
       isSignedBy,
       saveIdentity: (next) => (saving = this.#folder.saveIdentity(next)),
       saveView: (next) => (saving = signal.aborted ? saving : this.#folder.saveView(next)),
       telemetry: () => this.#sampler.sample(),
       topics: new Map<string, (body: unknown, withinMs: number) => unknown>([
         ["log", (body) => answerLog(readLog, body)],
+        ["stream", (body) => streams.answer(body, (path) => dialStream(dial, agent.session.member ?? "", agent.access, path))],
         [bidTopic, (body, withinMs) => work.bid(body as Announcement, withinMs)],
       ]),
       onEnd: ended.resolve,
@@ -118,6 +122,7 @@ export class AgentProcess {
     agent.addAddresses(this.#addresses);
     const outcome = await ended.promise;
     agent.stop();
+    await streams.stop();
     // A node that has left or is revoked gives its workloads their grace.
     while (!signal.aborted && work.observe().running.length > 0) await sleep(50);
     await work.close();

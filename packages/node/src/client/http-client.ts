@@ -190,7 +190,7 @@ function ask(agent: Agent, endpoint: string, method: string, path: string, call:
   });
 }
 
-async function refusalOf(reached: Reached): Promise<Refused> {
+export async function refusalOf(reached: Reached): Promise<Refused> {
   const text = await textOf(reached.message);
   const answer = judge(reached, typeof text === "string" ? text : "");
   return answer.ok ? unanswered(reject("not_ready", `status ${answer.status} from ${reached.endpoint}`, "")) : answer;

@@ -2,6 +2,7 @@
 import { allRoutes } from "@aether/core/api/routes";
 import { gatherStatuses } from "../member/peer-status.ts";
 import { memberMetrics } from "../metrics/member-metrics.ts";
+import { accessHandlers } from "../server/access-handlers.ts";
 import { agentHandlers } from "../server/agent-handlers.ts";
 import { artifactHandlers } from "../server/artifact-handlers.ts";
 import { backupHandlers } from "../server/backup-handlers.ts";
@@ -32,6 +33,7 @@ export const daemonHandlers = (): Handler<Aetherd>[] => [
   ...whileRunning(agentHandlers, (s) => ({ ...s.operations, agents: s.agents })),
   ...whileRunning(upgradeHandlers, upgradeParts),
   ...whileRunning(streamHandlers(), (s) => s.streams),
+  ...whileRunning(accessHandlers(), (s) => s.access),
   ...whileRunning(raftHandlers, (s) => s.member.transport),
 ];
 

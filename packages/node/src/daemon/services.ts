@@ -25,6 +25,7 @@ import { makeGateway, type Gateway } from "../gateway/gateway.ts";
 import { makeLeaderLink } from "../gateway/leader-link.ts";
 import type { StreamDeps } from "../gateway/stream-session.ts";
 import { AgentService } from "../sessions/service.ts";
+import { StreamService } from "../streams/service.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import { nodeRow } from "../member/rows.ts";
@@ -35,6 +36,7 @@ export interface Services {
   readonly member: RunningMember<PeerTransport>;
   readonly artifacts: ArtifactService;
   readonly operations: BackupDeps;
+  readonly access: StreamService;
   readonly streams: StreamDeps;
   readonly agents: AgentService;
   /** Ends everything; first hands over leadership when asked to, within a limit. */
@@ -66,6 +68,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     heard: () => heard,
   });
   const unfollowAddresses = followAddresses(d, member, gateway);
+  const access = accessOf(d, member, gateway, agents);
   const unfollow = followConfiguration(d, store, backups);
   const leader = () => leaderOf(d, store);
   let stopped: Promise<void> | null = null;
@@ -75,6 +78,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     agents.stop();
     unfollow();
     unfollowAddresses();
+    access.stop();
     artifacts.stop();
     await controllers.stop();
     await backups.stop();
@@ -97,6 +101,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
         return backups.current;
       },
     },
+    access,
     streams: {
       node: node.name,
       store,
@@ -220,6 +225,24 @@ function followConfiguration({ configuration, settings }: Aetherd, store: EventS
     unsubscribe();
     unfollow();
   };
+}
+
+function accessOf(
+  d: Aetherd,
+  { member, store }: RunningMember<PeerTransport>,
+  gateway: Gateway,
+  agents: AgentService,
+): StreamService {
+  const { cluster, node } = d.configuration;
+  return new StreamService({
+    node: node.name,
+    member,
+    store,
+    gateway,
+    tls: clientTls(d.tls, { clusterId: cluster.id }),
+    addressOf: (id) => d.dialAddressOf(store, id),
+    summon: (name, key) => agents.tickets.summon(agents.hub.questions, name, key),
+  });
 }
 
 function agentsOf(

@@ -15,6 +15,7 @@ import { agentKeyOf } from "./authority.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
 import type { Hub } from "./hub.ts";
 import type { AgentCertificate, SessionPorts } from "./ports.ts";
+import type { Tickets } from "./tickets.ts";
 
 export type ServeArtifact = (agent: AgentCertificate, request: IncomingMessage, response: ServerResponse) => void;
 
@@ -24,6 +25,7 @@ export interface ListenerOptions {
   /** Each connection gets the certificate that it holds then. */
   readonly tls: TlsMaterial;
   readonly hub: Pick<Hub, "accept">;
+  readonly tickets?: Tickets;
   readonly connectionsMax: number;
   readonly onFull: () => void;
   readonly serveArtifact?: ServeArtifact;
@@ -89,7 +91,12 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
   http.on("upgrade", (request, socket, head) => {
     const accept = awaited.get(socket);
     awaited.delete(socket);
-    if (request.url === sessionPath && accept !== undefined) websockets.handleUpgrade(request, socket, head, accept);
+    const agent = known.get(socket);
+    const takeStream = o.tickets?.redeem(request.url ?? "", agent?.certificate ?? null);
+    if (takeStream !== undefined) {
+      clearTimeout(agent?.timer);
+      websockets.handleUpgrade(request, socket, head, takeStream);
+    } else if (request.url === sessionPath && accept !== undefined) websockets.handleUpgrade(request, socket, head, accept);
     else socket.destroy();
   });
   return (socket) => {

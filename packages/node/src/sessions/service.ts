@@ -15,6 +15,7 @@ import { Liveness } from "./liveness.ts";
 import type { Confirmation, Heard, SessionPorts } from "./ports.ts";
 import type { Question, Reply } from "./questions.ts";
 import { sharedBarrier } from "./shared-barrier.ts";
+import { Tickets } from "./tickets.ts";
 
 export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "tellLeader" | "authority"> {
   readonly store: EventStore;
@@ -37,6 +38,7 @@ const repliesBytesMax = 16 * 1024 * 1024;
 
 export class AgentService {
   readonly hub: Hub;
+  readonly tickets = new Tickets();
   /** A controller: the runner starts it. */
   readonly liveness: Liveness;
   /** Why the port is not open although it is needed, or null. */
@@ -127,6 +129,7 @@ export class AgentService {
         port,
         tls,
         hub: this.hub,
+        tickets: this.tickets,
         connectionsMax: max,
         onFull,
         serveArtifact: this.#p.serveArtifact,

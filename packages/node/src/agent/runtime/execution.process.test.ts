@@ -37,7 +37,7 @@ describe.each([
     onTestFinished(() => run.kill());
     let screen = "";
     run.stdout.on("data", (data: Buffer) => (screen += data.toString()));
-    return { run, screen: () => screen, shows: (part: string) => expect.poll(() => screen, patient).toContain(part) };
+    return { run, screen: () => screen, shows: async (part: string) => await expect.poll(() => screen, patient).toContain(part) };
   }
 
   it("has a size, a name and Ctrl-C", async () => {

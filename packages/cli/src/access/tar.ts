@@ -1,0 +1,123 @@
+/** Tar archives as streams: ustar with GNU's long names and sizes, and pax for reading. Names are bytes, kept as latin1, so any name survives. */
+export interface TarEntry {
+  readonly name: string;
+  readonly type: string;
+  readonly mode: number;
+  readonly size: number;
+  readonly mtimeS: number;
+  readonly link: string;
+}
+
+export const tarTypes = { file: "0", hardLink: "1", symlink: "2", folder: "5" } as const;
+const block = 512;
+const extensionBytesMax = 1024 * 1024;
+
+export const nameBytes = (name: string): Buffer => Buffer.from(name, "latin1");
+export const byteName = (path: string): string => Buffer.from(path).toString("latin1");
+export const padding = (size: number): Buffer => Buffer.alloc((block - (size % block)) % block);
+export const tarEnd = Buffer.alloc(2 * block);
+
+export class BadArchive extends Error {}
+
+const checksum = (header: Buffer): number => header.reduce((sum, byte, at) => sum + (at >= 148 && at < 156 ? 32 : byte), 0);
+
+export function tarHeader({
+  name = "",
+  type = tarTypes.file,
+  mode = 0o600,
+  size = 0,
+  mtimeS = 0,
+  link = "",
+}: Partial<TarEntry>): Buffer {
+  const header = Buffer.alloc(block);
+  const octal = (value: number, at: number, digits: number) => header.write(value.toString(8).padStart(digits, "0"), at);
+  header.write(name, 0, 100, "latin1");
+  octal(mode, 100, 7);
+  octal(0, 108, 7);
+  octal(0, 116, 7);
+  if (size < 8 ** 11) octal(size, 124, 11);
+  else header.fill(0x80, 124, 125).writeUIntBE(size, 130, 6);
+  octal(Math.min(Math.max(mtimeS, 1), 8 ** 11 - 1), 136, 11);
+  header.write(type + link, 156, 101, "latin1");
+  header.write("ustar  ", 257);
+  octal(checksum(header), 148, 7);
+  return Buffer.concat([...longName("K", link), ...longName("L", name), header]);
+}
+
+const longName = (type: string, name: string): Buffer[] =>
+  name.length < 100
+    ? []
+    : [tarHeader({ name: "././@LongLink", type, size: name.length + 1 }), nameBytes(`${name}\0`), padding(name.length + 1)];
+
+/** Each `body` is valid until the next entry is asked for. */
+export async function* readTar(
+  source: AsyncIterable<Buffer>,
+): AsyncGenerator<TarEntry & { readonly body: AsyncIterable<Buffer> }> {
+  const chunks = source[Symbol.asyncIterator]();
+  let rest: Buffer = Buffer.alloc(0);
+  let offset = 0;
+  async function* upTo(end: number): AsyncGenerator<Buffer> {
+    while (offset < end) {
+      const next = rest.length > 0 ? { done: false, value: rest } : await chunks.next();
+      if (next.done === true) throw new BadArchive("it ends too early");
+      const piece = next.value.subarray(0, end - offset);
+      [rest, offset] = [next.value.subarray(piece.length), offset + piece.length];
+      yield piece;
+    }
+  }
+  const take = async (bytes: number): Promise<Buffer> => {
+    if (bytes > extensionBytesMax) throw new BadArchive("an entry that is no file is too large");
+    const pieces: Buffer[] = [];
+    for await (const piece of upTo(offset + bytes)) pieces.push(piece);
+    return Buffer.concat(pieces);
+  };
+  let extension: Partial<TarEntry> = {};
+  for (let header = await take(block); header.some(Boolean); header = await take(block)) {
+    const entry = { ...parseHeader(header), ...extension };
+    if (!Number.isSafeInteger(entry.size) || entry.size < 0) throw new BadArchive("a size is invalid");
+    const end = offset + entry.size;
+    if ("LKxg".includes(entry.type)) Object.assign(extension, parseExtension(entry.type, await take(entry.size)));
+    else {
+      yield { ...entry, body: upTo(end) };
+      extension = {};
+    }
+    await take(end - offset + padding(end).length);
+  }
+  while ((await chunks.next()).done !== true);
+}
+
+const textOf = (bytes: Buffer): string => bytes.toString("latin1").split("\0", 1)[0] ?? "";
+
+function parseHeader(header: Buffer): TarEntry {
+  const text = (at: number, width: number): string => textOf(header.subarray(at, at + width));
+  const number = (at: number, width: number): number =>
+    header[at] === 0x80 ? header.readUIntBE(at + width - 6, 6) : Number.parseInt(text(at, width), 8) || 0;
+  if (number(148, 8) !== checksum(header)) throw new BadArchive("a header's checksum is wrong");
+  const prefix = text(257, 6) === "ustar" ? text(345, 155) : "";
+  const name = prefix === "" ? text(0, 100) : `${prefix}/${text(0, 100)}`;
+  return {
+    name,
+    type: text(156, 1) || tarTypes.file,
+    mode: number(100, 8),
+    size: number(124, 12),
+    mtimeS: number(136, 12),
+    link: text(157, 100),
+  };
+}
+
+/** A pax record is "LENGTH KEY=VALUE\n". */
+function parseExtension(type: string, body: Buffer): Partial<TarEntry> {
+  if (type === "L") return { name: textOf(body) };
+  if (type === "K") return { link: textOf(body) };
+  const found: { name?: string; link?: string; size?: number } = {};
+  for (let records = body.toString("latin1"); records !== "";) {
+    const length = Number.parseInt(records, 10);
+    const [, key, value] = /^\d+ ([^=]+)=(.*)\n$/s.exec(records.slice(0, length)) ?? [];
+    if (value === undefined) throw new BadArchive("a pax record is invalid");
+    if (key === "path") found.name = value;
+    if (key === "linkpath") found.link = value;
+    if (key === "size") found.size = Number(value);
+    records = records.slice(length);
+  }
+  return found;
+}

@@ -1,0 +1,48 @@
+/** What the agent is told for a request, and what the log says of it. Copies need only a POSIX shell, tar, mkdir, mv and rm in the workload. */
+import type { AccessOpened } from "./events.ts";
+import type { AccessRequest, StreamOrder } from "./routes.ts";
+
+/** A folder becomes "./" and what is below it, a file one entry. Exit code 3: not found. */
+const download = `set -e
+if [ -d "$1" ]; then cd "$1"; exec tar -cf - .; fi
+[ -f "$1" ] || { printf '%s is no file or folder\\n' "$1" >&2; exit 3; }
+cd "\${1%/*}/"
+if tar --no-unquote --version >/dev/null 2>&1; then exec tar --no-unquote -chf - "./\${1##*/}"; fi
+exec tar -chf - "./\${1##*/}"`;
+
+/** Unpacks on the target's file system, and renames only when the last entry has come: tar accepts an archive that is cut between entries. */
+const upload = `set -e
+put() {
+  if [ -L "$2" ]; then rm -f "$2"; fi
+  if [ ! -d "$2" ]; then mv -f "$1" "$2"; return; fi
+  if [ -L "$1" ] || [ ! -d "$1" ]; then printf '%s is a folder\\n' "$2" >&2; exit 1; fi
+  for f in "$1"/* "$1"/.[!.]* "$1"/..?*; do
+    if [ -e "$f" ] || [ -L "$f" ]; then put "$f" "$2/\${f##*/}"; fi
+  done
+}
+to=$1
+if [ -d "$to" ]; then to=$to/$2; fi
+if [ -d "$to" ]; then to=$to/.; fi
+[ -d "\${to%/*}/" ] || { printf 'there is no folder %s\\n' "\${to%/*}" >&2; exit 3; }
+draft=\${to%/*}/.aether-cp-$3
+mkdir -m 700 "$draft"
+trap 'rm -rf "$draft"' EXIT
+trap 'exit 1' HUP PIPE TERM
+(cd "$draft" && tar -xof -)
+[ -e "$draft/complete" ]
+put "$draft/item" "$to"`;
+
+export function orderOf(request: AccessRequest, session: string): Extract<StreamOrder, { t: "exec" }> {
+  if (request.t === "exec") return request;
+  const { placement } = request;
+  // No program takes it for an option.
+  const path = /^\.?\//.test(request.path) ? request.path : `./${request.path}`;
+  if (request.t === "download") return { t: "exec", placement, command: ["sh", "-c", download, "sh", path] };
+  return { t: "exec", placement, command: ["sh", "-c", upload, "sh", path, request.name, session], graceMs: 5_000 };
+}
+
+export function recordOf(request: AccessRequest): Pick<typeof AccessOpened.Type, "kind" | "target"> {
+  if (request.t !== "exec") return { kind: request.t, target: request.path };
+  const [target = ""] = request.command;
+  return { kind: target === "" || request.terminal !== undefined ? "shell" : "exec", target };
+}

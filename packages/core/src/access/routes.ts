@@ -1,0 +1,54 @@
+/** The websockets of docs/internals/streams.md, and their first frames. */
+import * as Schema from "effect/Schema";
+import { between, Index, listOf, matching, text } from "../kernel/fields.ts";
+import { readers, route, routeGroup } from "../kernel/route.ts";
+
+const placement = text(200);
+const Word = matching(/^[^\0]*$/, "text without NUL");
+const Cells = between(1, 65_535);
+
+export const LogsRequest = Schema.Struct({
+  t: Schema.Literal("logs"),
+  placement,
+  lines: Schema.optional(Index),
+  from: Schema.optional(Schema.Struct({ file: text(100), offset: Index })),
+  follow: Schema.Boolean,
+});
+export type LogsRequest = typeof LogsRequest.Type;
+
+const Exec = Schema.Struct({
+  t: Schema.Literal("exec"),
+  placement,
+  command: listOf(Word, 10_000),
+  terminal: Schema.optionalKey(
+    Schema.Struct({ name: matching(/^[\w.+-]{1,64}$/, "a value of TERM"), columns: Cells, rows: Cells }),
+  ),
+});
+
+export const AccessRequest = Schema.Union([
+  Exec,
+  Schema.Struct({ t: Schema.Literal("download"), placement, path: Word }),
+  Schema.Struct({ t: Schema.Literal("upload"), placement, path: Word, name: matching(/^(?!\.\.$)[^/\0]+$/, "a file's name") }),
+]);
+export type AccessRequest = typeof AccessRequest.Type;
+
+/** What a member sends the agent. With `graceMs`, a command whose client is gone gets the end of its input, and so long before it is killed. */
+export type StreamOrder = LogsRequest | (typeof Exec.Type & { readonly graceMs?: number });
+
+const websocket = { method: "GET", raw: "websocket", params: { name: Schema.String } } as const;
+
+export const accessRoutes = routeGroup("access", "Streams to the instances of workloads.", {
+  logs: route({ ...websocket, path: "/v1/workloads/{name}/logs", roles: readers, summary: "The output of an instance" }),
+  exec: route({
+    ...websocket,
+    path: "/v1/workloads/{name}/exec",
+    roles: ["operator"],
+    summary: "A command, shell or copy in an instance",
+  }),
+  relay: route({
+    ...websocket,
+    path: "/v1/peer/streams/{name}",
+    roles: ["member"],
+    summary: "A stream to an agent of this member",
+  }),
+});

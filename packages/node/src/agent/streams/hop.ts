@@ -1,0 +1,53 @@
+/** One websocket on a stream's way (docs/internals/streams.md). */
+import type { Rejection } from "@aether/core/kernel/command";
+import type { WebSocket } from "ws";
+
+export interface LogPosition {
+  readonly file: string;
+  readonly offset: number;
+}
+
+export type StreamFrame =
+  | { readonly t: "opened" }
+  | { readonly t: "credit"; readonly channel: number; readonly bytes: number }
+  | { readonly t: "resize"; readonly columns: number; readonly rows: number }
+  | ({ readonly t: "position" } & LogPosition)
+  | { readonly t: "exit"; readonly code: number }
+  | ({ readonly t: "fault" } & Omit<Rejection, "rejected">);
+
+export const ticketPath = "/v1/agent/streams/";
+export const hopOptions = { perMessageDeflate: false, maxPayload: 256 * 1024 };
+
+const pingMs = 10_000;
+const silentPingsMax = 3;
+
+/** Closes an open websocket when it fails or its peer falls silent. */
+export function keepAlive(ws: WebSocket): WebSocket {
+  let silent = 0;
+  const heard = (): void => void (silent = 0);
+  const timer = setInterval(() => (++silent > silentPingsMax ? ws.terminate() : ws.ping()), pingMs).unref();
+  ws.on("message", heard).on("ping", heard).on("pong", heard);
+  return ws.on("error", () => ws.terminate()).once("close", () => clearInterval(timer));
+}
+
+/** Only JSON's syntax is checked. */
+export function parseFrame(data: Buffer): unknown {
+  try {
+    return JSON.parse(data.toString());
+  } catch {
+    return null;
+  }
+}
+
+/** Null when none comes in time. */
+export function firstFrame(ws: WebSocket, withinMs: number): Promise<unknown> {
+  const { promise, resolve } = Promise.withResolvers();
+  const timer = setTimeout(() => resolve(null), withinMs).unref();
+  ws.once("message", (data: Buffer) => resolve(parseFrame(data))).once("close", () => resolve(null));
+  return promise.finally(() => clearTimeout(timer));
+}
+
+export function endWithFault(ws: WebSocket, { reason, message, hint }: Rejection): void {
+  ws.send(JSON.stringify({ t: "fault", reason, message, hint } satisfies StreamFrame));
+  ws.close();
+}

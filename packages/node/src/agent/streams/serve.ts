@@ -1,0 +1,92 @@
+/** The agent's side of streams: it dials when a member asks, and carries out the one order that comes. */
+import type { LogsRequest, StreamOrder } from "@aether/core/access/routes";
+import { reject } from "@aether/core/kernel/command";
+import type { WebSocket } from "ws";
+import type { ExecRequest, Execution } from "../runtime/runtime.ts";
+import { endWithFault, firstFrame, keepAlive, ticketPath } from "./hop.ts";
+import { readLog } from "./log-reader.ts";
+import { channels, StreamEnd } from "./stream-end.ts";
+
+export interface Placements {
+  logFile(placement: string): string | undefined;
+  exec(placement: string, request: ExecRequest): Promise<Execution>;
+}
+
+const streamsMax = 128;
+/** The member commits an entry meanwhile. */
+const orderMs = 30_000;
+
+export class AgentStreams {
+  readonly #placements: Placements;
+  readonly #open = new Set<WebSocket>();
+
+  constructor(placements: Placements) {
+    this.#placements = placements;
+  }
+
+  /** The question "stream". `dial` opens a websocket, still paused, at the member that asked. */
+  async answer(body: unknown, dial: (path: string) => Promise<WebSocket>): Promise<null> {
+    const { ticket } = body as { readonly ticket: string };
+    const ws = keepAlive(await dial(ticketPath + encodeURIComponent(ticket)));
+    this.#open.add(ws.once("close", () => this.#open.delete(ws)));
+    this.#serve(ws).catch((error: Error) => endWithFault(ws, reject("conflict", error.message)));
+    ws.resume();
+    return null;
+  }
+
+  /** Commands do not outlive the agent. */
+  async stop(): Promise<void> {
+    await Promise.all([...this.#open].map((ws) => new Promise((closed) => ws.once("close", closed).terminate())));
+  }
+
+  async #serve(ws: WebSocket): Promise<void> {
+    const order = (await firstFrame(ws, orderMs)) as StreamOrder | null;
+    if (order?.t !== "logs" && order?.t !== "exec") throw new Error("the agent got no order that it knows");
+    if (this.#open.size > streamsMax)
+      return endWithFault(ws, reject("too_many", `its node has ${streamsMax} open streams`, "close some"));
+    const end = new StreamEnd(ws);
+    if (order.t === "exec") await attach(end, await this.#placements.exec(order.placement, order), order.graceMs);
+    else {
+      const file = this.#placements.logFile(order.placement);
+      if (file === undefined) return endWithFault(ws, reject("not_found", "its node has no log of it"));
+      await sendLog(end, file, order);
+    }
+    ws.close();
+  }
+}
+
+async function attach(end: StreamEnd, run: Execution, graceMs: number | undefined): Promise<void> {
+  const input = end.receive(channels.stdin);
+  input.pipe(run.stdin).on("error", () => undefined);
+  end.onFrame = (frame) => {
+    if (frame.t !== "resize") return;
+    const { columns, rows } = frame;
+    if ([columns, rows].every((cells) => Number.isInteger(cells) && cells > 0 && cells < 65_536)) run.resize({ columns, rows });
+  };
+  let finished = false;
+  void end.closed.then(() => {
+    if (finished) return;
+    if (graceMs === undefined) return run.kill();
+    input.end();
+    setTimeout(() => finished || run.kill(), graceMs).unref();
+  });
+  end.send({ t: "opened" });
+  const [code] = await Promise.all([
+    run.exited,
+    end.transmit(channels.stdout, run.stdout),
+    end.transmit(channels.stderr, run.stderr),
+  ]);
+  finished = true;
+  end.send({ t: "exit", code });
+}
+
+async function sendLog(end: StreamEnd, file: string, request: LogsRequest): Promise<void> {
+  const input = end.receive(channels.stdin).resume();
+  end.send({ t: "opened" });
+  const log = readLog(file, request, {
+    follows: () => request.follow && end.isOpen && !input.writableEnded,
+    onPosition: (position) => end.send({ t: "position", ...position }),
+  });
+  await end.transmit(channels.stdout, log);
+  end.send({ t: "exit", code: 0 });
+}

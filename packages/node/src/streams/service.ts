@@ -1,0 +1,122 @@
+/** A member's side of streams: it checks a request, reaches the agent, records the access, and passes frames (docs/internals/streams.md). */
+import { randomBytes } from "node:crypto";
+import { orderOf, recordOf } from "@aether/core/access/order";
+import { accessRoutes, type AccessRequest, type LogsRequest, type StreamOrder } from "@aether/core/access/routes";
+import { agents, standingOf } from "@aether/core/agent/state";
+import { reject, type Rejection } from "@aether/core/kernel/command";
+import { fillPath } from "@aether/core/kernel/route";
+import { placements } from "@aether/core/placement/state";
+import type { EventStore } from "@aether/store/types";
+import type { WebSocket } from "ws";
+import { openHop } from "../client/open-hop.ts";
+import type { Gateway } from "../gateway/gateway.ts";
+import type { ClientTlsOptions } from "../identity/tls.ts";
+import { AccessLog, type AccessLogParts } from "./access-log.ts";
+import { splice } from "./splice.ts";
+
+export interface StreamServiceParts extends AccessLogParts {
+  readonly store: EventStore;
+  readonly gateway: Gateway;
+  readonly tls: ClientTlsOptions;
+  readonly addressOf: (member: number) => string | undefined;
+  readonly summon: (node: string, key: string) => Promise<WebSocket | null>;
+}
+
+export interface StreamClient {
+  readonly ws: WebSocket;
+  readonly by: string;
+  readonly address: string;
+}
+
+const barrierMs = 5_000;
+const sweepMs = 10_000;
+
+export class StreamService {
+  readonly stop: () => void;
+  readonly #p: StreamServiceParts;
+  readonly #log: AccessLog;
+  /** The hops towards agents. */
+  readonly #hops = new Map<WebSocket, { readonly node: string; readonly key: string }>();
+
+  constructor(p: StreamServiceParts) {
+    this.#p = p;
+    this.#log = new AccessLog(p);
+    const timer = setInterval(() => this.#log.sweep(), sweepMs).unref();
+    const unsubscribe = p.store.onApplied((changed) => {
+      for (const [ws, { node, key }] of this.#hops)
+        if (changed?.has(`agent/${node}`) !== false && this.#keyOf(node) !== key) ws.terminate();
+    });
+    this.stop = () => {
+      clearInterval(timer);
+      unsubscribe();
+      for (const ws of this.#hops.keys()) ws.terminate();
+    };
+  }
+
+  /** Resolves when the stream has ended, or with why it cannot begin. */
+  async serve(
+    { ws, by, address }: StreamClient,
+    workload: string,
+    request: LogsRequest | AccessRequest,
+  ): Promise<Rejection | null> {
+    const read = await this.#p.gateway.barrier(barrierMs);
+    if (typeof read !== "number") return read;
+    const { placement } = request;
+    const row = this.#p.store.world.get(placements, placement)?.row;
+    if (row?.workload !== workload)
+      return reject("not_found", `${workload} has no placement ${placement}`, "aether workload list");
+    const { node } = row;
+    const agent = (await this.reachOwn(node)) ?? (await this.#reach(node, () => this.#throughOthers(node)));
+    if (agent === null) return reject("not_ready", `its node ${node} does not answer`, `aether node show ${node}`);
+    const begin = (order: StreamOrder): Promise<number | null> => {
+      if (ws.readyState !== ws.OPEN) return Promise.resolve(null);
+      agent.send(JSON.stringify(order));
+      return splice(ws, agent);
+    };
+    try {
+      if (request.t === "logs") return await begin(request).then(() => null);
+      const session = randomBytes(6).toString("hex");
+      return await this.#log.around(workload, { ...recordOf(request), by, address, node, placement, session }, () =>
+        begin(orderOf(request, session)),
+      );
+    } finally {
+      agent.close();
+    }
+  }
+
+  /** A websocket to an agent whose session is at this member. */
+  reachOwn(node: string): Promise<WebSocket | null> {
+    return this.#reach(node, (key) => this.#p.summon(node, key));
+  }
+
+  async #reach(node: string, open: (key: string) => Promise<WebSocket | null>): Promise<WebSocket | null> {
+    const key = this.#keyOf(node);
+    if (key === null) return null;
+    const ws = await open(key);
+    if (ws === null || ws.readyState !== ws.OPEN) return null;
+    this.#hops.set(ws, { node, key });
+    if (this.#keyOf(node) !== key) ws.terminate();
+    return ws.once("close", () => this.#hops.delete(ws));
+  }
+
+  /** All at once, so that a dead member costs no time. */
+  async #throughOthers(node: string): Promise<WebSocket | null> {
+    const { store, member, addressOf, tls } = this.#p;
+    const { voters, learners } = store.membership;
+    const path = fillPath(accessRoutes.routes.relay.path, () => node);
+    const others = [...voters, ...learners].flatMap((id) => (id === member ? [] : (addressOf(id) ?? [])));
+    let first: WebSocket | undefined;
+    const attempts = others.map(async (address) => {
+      const hop = await openHop(address, path, tls);
+      if ("rejected" in hop) throw new Error(hop.message);
+      if (first !== undefined) hop.close();
+      return (first ??= hop);
+    });
+    return Promise.any(attempts).catch(() => null);
+  }
+
+  #keyOf(node: string): string | null {
+    const row = this.#p.store.world.get(agents, node)?.row;
+    return row !== undefined && standingOf(row) === "active" ? row.key : null;
+  }
+}
