@@ -16,6 +16,8 @@ This is a real cluster: three nodes, each member and agent, mutual TLS, a replic
 
 What to try next:
 
+  aether run fixtures/workloads/hello.toml        nodes bid for a web server; prints its URL
+  aether auction show hello                       who bid what
   aether events                                   every event that made it so
   aether settings set cpu_warning 0.8             write something
   aether cluster status --watch                   … in a second terminal, then kill the leader:

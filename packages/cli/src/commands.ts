@@ -16,9 +16,12 @@ import { settingCommands } from "./settings/commands.ts";
 import type { CommandSpec, Group } from "./shell/command.ts";
 import { tableAndJson } from "./shell/flags.ts";
 import { upgradeCommands } from "./upgrade/commands.ts";
+import { workloadCommands } from "./workload/commands.ts";
 
 export const groups: readonly Group[] = [
   { path: ["cluster"], summary: "Create, inspect, change and destroy clusters" },
+  { path: ["workload"], summary: "Processes, containers and virtual machines that the cluster runs" },
+  { path: ["auction"], summary: "Who bid what for a workload" },
   { path: ["context"], summary: "Which cluster the commands talk to" },
   { path: ["operator"], summary: "The people who may use a cluster" },
   { path: ["node"], summary: "Members and agents, and their duty" },
@@ -85,6 +88,7 @@ const otherCommands: readonly CommandSpec[] = [
 export const commands: readonly CommandSpec[] = [
   ...clusterCommands,
   ...upgradeCommands,
+  ...workloadCommands,
   ...cloudCommands,
   ...contextCommands,
   ...operatorCommands,

@@ -27,7 +27,7 @@ function branches(): readonly { readonly at: string; readonly words: readonly st
 /** Shell code that prints candidates for a value, or nothing for "file", which shells do themselves. */
 const candidates = (completion: Completion | undefined, typed = '"$word"'): string => {
   if (completion === undefined || completion === "file") return "";
-  if (completion === "node" || completion === "setting" || completion === "thing")
+  if (completion === "node" || completion === "workload" || completion === "setting" || completion === "thing")
     return `$(aether __complete ${completion} -- ${typed} 2>/dev/null)`;
   return typeof completion === "string" ? `$(aether __complete ${completion} 2>/dev/null)` : completion.join(" ");
 };
@@ -47,13 +47,18 @@ const valueFlags = (): readonly Flag[] =>
 /** An id follows `node/` at once. zsh has no compopt. */
 const noSpaceAfterSlash = `case "\${COMPREPLY[*]}" in */) compopt -o nospace 2>/dev/null || : ;; esac`;
 
+const offerFiles =
+  `case "$word" in -*) ;; *) local IFS=$'\\n'; compopt -o filenames 2>/dev/null; ` +
+  `COMPREPLY=($(compgen -f -- "$word")); return ;; esac`;
+
 /** No variable in it is named path: to zsh that is $PATH. */
 function bash(): string {
   const next = branches().map(({ at, words }) => `    ${JSON.stringify(at)}) words=${JSON.stringify(words.join(" "))} ;;`);
   const last = visible().map((command) => {
     const flags = flagsOf(command).map((flag) => `--${flag.name}`);
     const args = command.args.map((argument) => candidates(argument.completion)).join(" ");
-    return `    ${JSON.stringify(command.path.join(" "))}) words="${flags.join(" ")} ${args}" ;;`;
+    const files = command.args.some(({ completion }) => completion === "file") ? `; ${offerFiles}` : "";
+    return `    ${JSON.stringify(command.path.join(" "))}) words="${flags.join(" ")} ${args}"${files} ;;`;
   });
   const values = valueFlags().map((flag) => {
     const after = flag.completion === "thing" ? `${noSpaceAfterSlash}; ` : "";
@@ -140,6 +145,7 @@ function fish(): string {
       const words = fishCandidates(argument.completion);
       lines.push(`complete -c aether -n ${quote(seen)} -a ${quote(words)} -d ${quote(argument.about)}`);
     }
+    if (command.args.some(({ completion }) => completion === "file")) lines.push(`complete -c aether -n ${quote(seen)} -F`);
     for (const flag of flagsOf(command)) {
       const short = flag.short === undefined ? "" : ` -s ${flag.short}`;
       const words = fishCandidates(flag.completion);

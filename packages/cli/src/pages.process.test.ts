@@ -14,6 +14,7 @@ const pages = [
   "events.md",
   "operators.md",
   "settings.md",
+  "workloads.md",
   ...badDays.map((name) => `bad-days/${name}`),
 ].toSorted();
 
@@ -22,7 +23,11 @@ describe.each(pages)("docs/%s, typed in on a real cluster", (page) => {
   const commands = readPage(text);
   const names = new Bindings(text);
   let opened: PageShell | null = null;
-  afterAll(() => opened?.dispose());
+  afterAll(async () => {
+    // Workloads would outlive their killed agents.
+    if (page === "workloads.md") await opened?.run("aether cluster destroy --yes");
+    await opened?.dispose();
+  }, 120_000);
 
   it("does in every line what it says", { timeout: 300_000 }, async () => {
     expect(commands.length).toBeGreaterThan(0);

@@ -15,6 +15,7 @@ import { keepEndpoints } from "./keep-endpoints.ts";
 import { viewCluster, type ClusterView, type MemberView } from "../members/members.ts";
 import { renderNotes } from "./status-notes.ts";
 import { readUpgrade, renderUpgrade, runningId, upgradeStatus, type UpgradeStatus } from "./versions.ts";
+import { countWorkloads, renderWorkloads, type WorkloadCounts } from "./workloads-text.ts";
 
 /** `aether cluster status`. Ends with 0 while a quorum stands, also when members are down, and with 5 when none is seen. */
 export const run: Run = async (call, shell) => {
@@ -32,6 +33,7 @@ export type StatusView = ClusterView & {
   readonly backup: BackupsView | null;
   readonly upgrade?: UpgradeStatus | null;
   readonly expiring?: readonly Expiring[];
+  readonly workloads?: WorkloadCounts;
   readonly fleet?: InstancesAnswer | null;
 };
 
@@ -40,10 +42,11 @@ const askMs = 2_000;
 async function look(call: Invocation, shell: Shell): Promise<StatusView> {
   const connection = await connectContext(await contextOf(call, shell));
   try {
-    const [upgrade, seen, backup] = await Promise.all([
+    const [upgrade, seen, backup, workloads] = await Promise.all([
       readUpgrade(connection.api, "stale"),
       viewCluster(connection, shell.home),
       backupsOf(connection),
+      countWorkloads(connection.api, askMs),
     ]);
     // Members that were starting a moment ago may be there by now.
     const view =
@@ -57,6 +60,7 @@ async function look(call: Invocation, shell: Shell): Promise<StatusView> {
       ...view,
       backup,
       upgrade: upgradeStatus(view, upgrade),
+      ...(workloads && { workloads }),
       ...(expiring.length === 0 ? {} : { expiring }),
       ...(isInCloud ? { fleet: await fleetOf(connection) } : {}),
     };
@@ -126,7 +130,8 @@ export function renderStatus(view: StatusView, shell: Pick<Shell, "paint" | "col
   return [
     `cluster ${paint("bold", view.name)}   leader ${leader}   term ${view.term}   index ${view.index}${version}\n`,
     `${health}   ${agreement}\n`,
-    `${view.backup === null ? "" : renderBackups(view.backup, Date.now(), paint)}${renderAgents(view, paint)}\n`,
+    `${view.backup === null ? "" : renderBackups(view.backup, Date.now(), paint)}${renderAgents(view, paint)}`,
+    `${renderWorkloads(view.workloads, paint)}\n`,
     view.fleet === null || view.fleet === undefined ? "" : renderFleet(view.fleet, Date.now(), paint),
     renderUpgrade(view.upgrade ?? null),
     renderNotes(view, paint),

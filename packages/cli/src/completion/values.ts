@@ -7,6 +7,7 @@ import { connect } from "../context/connection.ts";
 import { readContexts } from "../context/contexts.ts";
 import { allItems, listItems, type ListRoute } from "../context/list-items.ts";
 import { nodesRoute } from "../node/roster.ts";
+import { workloadsRoute } from "../placement/read.ts";
 import { settingsRoute } from "../settings/setting.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
@@ -26,13 +27,17 @@ export const run: Run = async (call, shell) => {
 async function namesOf(kind: string, typed: string, call: Invocation, shell: Shell): Promise<readonly string[]> {
   if (kind === "thing") return await thingsOf(typed, call, shell);
   if (kind === "context") return (await readContexts(shell.home)).contexts.map(({ name }) => name);
-  if (!["node", "agent", "setting", "commit"].includes(kind)) return [];
+  if (!["node", "agent", "workload", "setting", "commit"].includes(kind)) return [];
   const connection = await connect(call, shell);
   try {
     const options = { timeoutMs: answerMs };
     if (kind === "node" || kind === "agent") {
       const query = { ...options, prefix: typed, stale: true, where: { role: kind === "node" ? "all" : kind } };
       return (await allItems(connection.api, nodesRoute, query)).items.map(({ name }) => name);
+    }
+    if (kind === "workload") {
+      const query = { ...options, prefix: typed, stale: true, where: { removed: "true" } };
+      return (await allItems(connection.api, workloadsRoute, query)).items.map(({ name }) => name);
     }
     if (kind === "commit") {
       const { backups } = await connection.api.call<BackupsAnswer>("GET", `${apiPaths.backups.list}?limit=50`, options);

@@ -37,11 +37,11 @@ export interface DutyWait {
 }
 
 /** Probes the row until `judge` is content. A leader change on the way is waited out. */
-export function followNode<A>(w: DutyWait, judge: (node: NodeAnswer | null) => Probed<A>): Promise<A> {
+export function followNode<A>(w: DutyWait, judge: (node: NodeAnswer | null) => Probed<A> | Promise<Probed<A>>): Promise<A> {
   const hint = `it goes on without you: aether node show ${w.name}`;
   return waitFor({ what: w.what, withinMs: w.withinMs, everyMs: 100, say: w.say, hint }, async () => {
     try {
-      return judge(await findNode(w.api, w.name));
+      return await judge(await findNode(w.api, w.name));
     } catch (error) {
       if (error instanceof Failure && error.code === exit.notReady) return { waiting: error.message };
       throw error;

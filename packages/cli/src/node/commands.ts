@@ -106,12 +106,13 @@ export const nodeCommands: readonly CommandSpec[] = [
   {
     path: ["node", "drain"],
     summary: "Take a node off duty, if a quorum stays on duty without it",
+    about: "Its services move to other nodes, its jobs finish, and its daemons stop last.",
     examples: [
       { line: "aether node drain n2", about: "and wait until it is drained" },
       { line: "aether node drain n2 --reason 'disk swap' --detach", about: "do not wait" },
     ],
     args: [nodeArgument],
-    flags: [reason, detach, timeout("how long to follow (60s)")],
+    flags: [reason, detach, timeout("how long to follow without progress (60s)")],
     outputs: tableAndJson,
     load: () => import("./drain.ts"),
   },

@@ -7,6 +7,7 @@ import { printResult } from "../shell/result.ts";
 import type { Api, NodeAnswer } from "../context/api.ts";
 import { askDuty, followNode } from "../members/row.ts";
 import { nodeNamed } from "../members/node-name.ts";
+import { Evacuation } from "../placement/evacuation.ts";
 
 const followMs = 60_000;
 
@@ -21,6 +22,8 @@ export const run: Run = async (call, shell) => {
     detached,
     withinMs: call.duration("timeout") ?? followMs,
     say: (text) => progress.say(text),
+    evacuation: new Evacuation(connection.api, name, progress.tell),
+    patient: call.duration("timeout") === undefined,
   });
   connection.close();
   progress.end();
@@ -37,18 +40,28 @@ export interface DrainOptions {
   readonly detached: boolean;
   readonly withinMs: number;
   readonly say: (text: string) => void;
+  /** Tells of the instances that leave. */
+  readonly evacuation?: Evacuation;
+  /** Time does not count while an instance starts, stops or runs to its end. */
+  readonly patient?: boolean;
 }
 
 /** Resolves with the duty reached: decommissioned, or draining when detached. */
 export async function drain(api: Api, name: string, options: DrainOptions): Promise<string> {
+  if (!options.detached) await options.evacuation?.begin();
   await askDuty(api, name, "drain", { reason: options.reason });
   if (options.detached) return "draining";
   const wait = { api, name, what: `${name} is drained`, withinMs: options.withinMs, say: options.say };
-  return followNode(wait, (node) => {
+  return followNode(wait, async (node) => {
     if (node === null) throw new Failure(exit.notFound, `${name} is gone`, `aether history node/${name}`);
     if (node.duty === "draining") refuseSilentAgent(node);
     if (node.duty === "decommissioned" || node.duty === "draining") {
       const why = node.agent?.contact === "suspected" ? ", and its agent is silent" : "";
+      const left = await options.evacuation?.look();
+      if (left !== undefined) {
+        const advanced = left.advanced || (left.busy && options.patient === true);
+        return { waiting: `${name} is draining${why}: ${left.text}`, advanced };
+      }
       return node.duty === "draining" ? { waiting: `${name} is draining${why}` } : { ready: node.duty };
     }
     throw new Failure(

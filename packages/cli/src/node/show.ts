@@ -1,19 +1,21 @@
-import { apiPaths } from "@aether/core/api/client-paths";
 import { dutyWord } from "@aether/core/node/transitions";
-import type { Api, EntryAnswer, HistoryAnswer, NodeAnswer } from "../context/api.ts";
+import type { NodeAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
+import { newestEntries } from "../log/newest-entries.ts";
 import { renderEntry } from "../log/render.ts";
 import { nodeNamed } from "../members/node-name.ts";
 import { readNode } from "../members/row.ts";
+import { orNull, readCarried } from "../placement/read.ts";
+import { instanceColumns } from "../placement/text.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
+import { renderTable } from "../shell/table.ts";
 import { contactText, dutyText } from "./columns.ts";
 import { labelsText, limitsText } from "./profile.ts";
 import { withRoles } from "./roster.ts";
 
 const eventsShown = 10;
-const entriesMax = 1_000;
 
 /** `aether node show NODE`. */
 export const run: Run = async (call, shell) => {
@@ -25,25 +27,20 @@ export const run: Run = async (call, shell) => {
     return (await newestEntries(connection.api, noun, name)).map((entry) => ({ entry, thing: `${noun}/${name}` }));
   });
   const history = (await Promise.all(histories)).flat().toSorted((a, b) => a.entry.index - b.entry.index);
+  const { instances, reserved } = (node.agent && (await orNull(readCarried(connection.api, name)))) ?? {};
   connection.close();
   if (call.output === "json") {
-    shell.out(`${JSON.stringify({ ...node, entries: history.map(({ entry }) => entry) })}\n`);
+    shell.out(`${JSON.stringify({ ...node, instances, reserved, entries: history.map(({ entry }) => entry) })}\n`);
     return exit.done;
   }
   for (const [key, value] of Object.entries(factsOf(node))) if (value !== "") shell.out(`${key.padEnd(10)}${printable(value)}\n`);
+  if (reserved !== undefined) shell.out(`reserved  ${limitsText(reserved)}\n`);
+  const columns = instanceColumns(shell.paint).filter(({ title }) => title !== "NODE");
+  if (instances !== undefined && instances.length > 0) shell.out(`\n${renderTable(columns, instances, false, shell.columns)}`);
   shell.out("\n");
   for (const { entry, thing } of history.slice(-eventsShown)) shell.out(renderEntry(entry, shell.paint, thing));
   return exit.done;
 };
-
-async function newestEntries(api: Api, noun: string, name: string): Promise<readonly EntryAnswer[]> {
-  for (let newest: readonly EntryAnswer[] = []; ;) {
-    const path = `${apiPaths.log.history(noun, name)}?limit=${entriesMax}&from=${(newest.at(-1)?.index ?? 0) + 1}`;
-    const { entries } = await api.call<HistoryAnswer>("GET", path);
-    newest = [...newest, ...entries].slice(-entriesMax);
-    if (entries.length < entriesMax) return newest;
-  }
-}
 
 /** An empty value has no line. */
 const factsOf = (node: NodeAnswer): Record<string, string> => ({

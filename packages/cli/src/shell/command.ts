@@ -5,8 +5,8 @@ import type { Shell } from "./shell.ts";
 
 export type FlagKind = "switch" | "text" | "integer" | "duration";
 
-/** What a shell may offer for a value; the first four ask the cluster or the operator's files. */
-export type Completion = "node" | "setting" | "thing" | "context" | "commit" | "file" | readonly string[];
+/** What a shell may offer for a value; all words but "file" ask the cluster or the operator's files. */
+export type Completion = "node" | "workload" | "setting" | "thing" | "context" | "commit" | "file" | readonly string[];
 
 export interface Flag {
   readonly name: string;

@@ -114,8 +114,10 @@ export interface Follow {
   end(): void;
 }
 
-/** On a terminal in one line, cut to its width: a line that wraps could not be taken back. */
-export function follow(shell: Pick<Shell, "err" | "errIsTerminal" | "columns">): Follow {
+/** On a terminal in one line, cut to its width: a line that wraps could not be taken back. A line of `tell` stays. */
+export function follow(
+  shell: Pick<Shell, "err" | "errIsTerminal" | "columns">,
+): Follow & { readonly tell: (line: string) => void } {
   let last = "";
   return {
     say: (text) => {
@@ -123,6 +125,7 @@ export function follow(shell: Pick<Shell, "err" | "errIsTerminal" | "columns">):
       last = text;
       shell.err(shell.errIsTerminal ? `\r\u001B[2K${text.slice(0, shell.columns - 1)}` : `${text}\n`);
     },
+    tell: (line) => shell.err(shell.errIsTerminal ? `\r\u001B[2K${line}\n${last.slice(0, shell.columns - 1)}` : `${line}\n`),
     end: () => {
       if (shell.errIsTerminal && last !== "") shell.err("\r\u001B[2K");
     },

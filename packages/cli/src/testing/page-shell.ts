@@ -3,7 +3,17 @@
  * cluster file of the README as cluster.toml, with backups when they are asked for.
  */
 import { spawn } from "node:child_process";
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
@@ -27,6 +37,7 @@ export class PageShell {
     // Typed lines may be long apart: a backup that comes by itself in between would be the newest one.
     const cluster = readFileSync(join(fixtures, "local.toml"), "utf8");
     writeFileSync(join(this.folder, "cluster.toml"), `${cluster}\n[backup]\ndebounce = "1h"\n`);
+    symlinkSync(join(fixtures, ".."), join(this.folder, "fixtures"));
     const home = join(this.folder, "home");
     mkdirSync(home);
     this.env = {

@@ -1,13 +1,12 @@
 /** Reads a workload file (docs/workload-toml.md). Pure. All errors are reported at once, each with its place and a remedy. */
-import * as Schema from "effect/Schema";
 import type { ConfigError } from "../config/cluster-file.ts";
 import { KeyTooLarge, scanPositions, type Path } from "../config/positions.ts";
 import { parseTomlText } from "../config/toml-text.ts";
 import { specFaults } from "../workload-spec/rules.ts";
-import { Name } from "../workload-spec/spec.ts";
 import { Reader, type Surroundings } from "./reader.ts";
 import type { WorkloadFile } from "./schema.ts";
 import { kindOf, machineKeyIn, toSpec, type Pinned } from "./to-spec.ts";
+import { isName } from "./values.ts";
 
 /** Something that the file names, and that has to be pinned to a digest for `toSpec`. */
 export interface Source {
@@ -67,7 +66,7 @@ function sourcesOf(file: WorkloadFile, { isFile }: Surroundings): readonly Sourc
 /** What the stored spec no longer shows. */
 function checkFile({ name, file, sources }: ParsedWorkload, around: Surroundings, reader: Reader): void {
   const lacks = (value: unknown, ...path: Path): boolean => value === undefined && !reader.isBroken(path);
-  if (lacks(file.name, "name") && !Schema.is(Name)(name)) reader.fault(["name"], "name is missing", 'for example: name = "web"');
+  if (lacks(file.name, "name") && !isName(name)) reader.fault(["name"], "name is missing", 'for example: name = "web"');
   if (file.type === "daemon" && file.replicas !== undefined)
     reader.fault(["replicas"], "a daemon has one instance on each matching node", "leave replicas out");
   if (file.time_zone !== undefined && lacks(file.schedule, "schedule"))

@@ -1,0 +1,20 @@
+/** The line of `aether cluster status` about workloads. */
+import type { Api } from "../context/api.ts";
+import { allItems } from "../context/list-items.ts";
+import { orNull, workloadsRoute } from "../placement/read.ts";
+import { paintState } from "../placement/text.ts";
+import type { Paint } from "../shell/shell.ts";
+
+export type WorkloadCounts = Readonly<Record<string, number>>;
+
+/** By state. Undefined when there are none, or no member says. */
+export async function countWorkloads(api: Api, timeoutMs: number): Promise<WorkloadCounts | undefined> {
+  const list = await orNull(allItems(api, workloadsRoute, { stale: true, timeoutMs }));
+  const counts = [...Map.groupBy(list?.items ?? [], ({ state }) => state)].map(([state, all]) => [state, all.length] as const);
+  return counts.length === 0 ? undefined : Object.fromEntries(counts.toSorted((a, b) => b[1] - a[1]));
+}
+
+export function renderWorkloads(counts: WorkloadCounts | undefined, paint: Paint): string {
+  const parts = Object.entries(counts ?? {}).map(([state, count]) => paintState(state, paint, `${count} ${state}`));
+  return parts.length === 0 ? "" : `workloads: ${parts.join(", ")}\n`;
+}

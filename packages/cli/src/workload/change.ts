@@ -1,0 +1,29 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/api/client-paths";
+import type { Api, Written } from "../context/api.ts";
+import { readWorkload } from "../placement/read.ts";
+import type { Run } from "../shell/command.ts";
+import { exit } from "../shell/failure.ts";
+import { printResult } from "../shell/result.ts";
+import { followStart, followStop } from "./follow.ts";
+import { withWorkloads } from "./with-workloads.ts";
+
+type Verb = "stop" | "start" | "restart" | "recover" | "remove";
+
+/** `aether workload stop|start|restart|recover NAME`. */
+export const run: Run = (call, shell) =>
+  withWorkloads(call, shell, async (connection) => {
+    const [{ api }, name, verb] = [connection, call.arg("workload"), call.command.path[1] as Verb];
+    const written = await askWorkload(api, name, verb);
+    if (verb === "start" || verb === "restart") await followStart(connection, name, written, call, shell);
+    else {
+      if (verb === "stop" && !call.switched("detach")) await followStop({ api, name, call, shell });
+      const workload = await readWorkload(api, name);
+      const next = workload.state === "stopped" ? `; next: aether workload start ${name}` : "";
+      printResult(call, shell, workload, `${name} is ${workload.state}${next}`);
+    }
+    return exit.done;
+  });
+
+export const askWorkload = (api: Api, name: string, verb: Verb, body: object = {}): Promise<Written> =>
+  api.call("POST", apiPaths.workloads[verb](name), { body, idempotencyKey: randomUUID() });

@@ -1,0 +1,97 @@
+/** The last words of a command that has followed a workload's start. */
+import { once } from "node:events";
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
+import { parseAddress } from "@aether/core/kernel/address";
+import type { InstanceShown, WorkloadShown } from "@aether/core/scheduler/shapes";
+import type { Api } from "../context/api.ts";
+import type { Connection } from "../context/connection.ts";
+import { readActiveAgents } from "../node/roster.ts";
+import { orNull } from "../placement/read.ts";
+import { causeText } from "../placement/text.ts";
+import type { Invocation } from "../shell/command.ts";
+import { exit, Failure } from "../shell/failure.ts";
+import { momentText } from "../shell/moment.ts";
+import { printable } from "../shell/printable.ts";
+import type { Shell } from "../shell/shell.ts";
+import type { Outcome } from "./outcome.ts";
+
+const logLines = 20;
+const logLineCharsMax = 1_000;
+
+/** With `-o json` the workload is printed whatever came of it. */
+export async function conclude(
+  connection: Connection,
+  workload: WorkloadShown,
+  outcome: Outcome,
+  call: Invocation,
+  shell: Shell,
+): Promise<void> {
+  const { name, state } = workload;
+  if (call.output === "json") shell.out(`${JSON.stringify(workload)}\n`);
+  if (outcome.is === "broken") throw await brokenFailure(connection, outcome.instance);
+  if (outcome.is === "stopped")
+    throw new Failure(exit.rejected, `${name} is ${state}: someone stopped it`, `see: aether workload history ${name}`);
+  if (outcome.is === "waiting") throw await waitingFailure(connection.api, workload);
+  if (call.output !== "json") shell.out(`${(await readyLines(connection, workload)).join("\n")}\n`);
+}
+
+async function readyLines(connection: Connection, workload: WorkloadShown): Promise<readonly string[]> {
+  const { name, state, ready, desired, address, nextRunAt, instances } = workload;
+  if (nextRunAt !== null) return [`${name} is scheduled; its next run is at ${momentText(nextRunAt)}`];
+  if (state !== "succeeded") return [`${name} is running: ${ready} of ${desired} ready`, ...(address === null ? [] : [address])];
+  const [first, second] = instances;
+  const log = first === undefined || second !== undefined ? [] : await logTail(connection, first);
+  return [...log, `${name} has succeeded; its whole log: aether logs ${name}`];
+}
+
+async function brokenFailure(connection: Connection, instance: InstanceShown): Promise<Failure> {
+  const { name, node, state, workload } = instance;
+  const cause = causeText(instance);
+  const again = `it is tried again until you run a corrected file, or: aether workload stop ${workload}`;
+  if (state === "refused") return new Failure(exit.failed, `${node} could not start ${name}: ${cause}`, again);
+  const head = `${name} ${state === "failed" ? "has failed" : "keeps ending"} on ${node}: ${cause}`;
+  const hints = [
+    instance.exit?.oom === true ? "give it more memory" : [],
+    instance.exit?.code === 0 ? 'a program that ends needs type = "job"' : [],
+    state === "failed" ? `its whole log: aether logs ${workload}` : again,
+  ];
+  return new Failure(exit.failed, [head, ...(await logTail(connection, instance))].join("\n"), hints.flat().join("; "));
+}
+
+async function waitingFailure(api: Api, { name, waiting, desired }: WorkloadShown): Promise<Failure> {
+  if ((await orNull(readActiveAgents(api)))?.length === 0) {
+    const hint = "it starts as soon as there is one: aether cluster scale --agents 1";
+    return new Failure(exit.notReady, `${name} waits: workloads run on agents, and this cluster has none`, hint);
+  }
+  if (waiting === null) return new Failure(exit.notReady, `${name} has no due time yet`, "see: aether cluster status");
+  const head = `${name} waits for a node${desired > 1 ? ` for ${waiting.instances} of ${desired} instances` : ""}:`;
+  const lines = [head, ...waiting.reasons.map((reason) => `  ${printable(reason.text)}`), `it is tried again ${waiting.retry}`];
+  return new Failure(
+    exit.notReady,
+    lines.join("\n"),
+    `change the file and run it again, or give up: aether workload remove ${name}`,
+  );
+}
+
+/** Empty when the node does not answer. */
+async function logTail({ context }: Connection, instance: InstanceShown): Promise<readonly string[]> {
+  const { openStream } = await import("../access/stream.ts");
+  const opened = openStream(context, instance, { t: "logs", placement: instance.placement, lines: logLines, follow: false });
+  const [log = ""] = (await orNull(opened.then(({ stdout, exited }) => Promise.all([text(stdout), exited])))) ?? [];
+  const lines = log === "" ? [] : log.trimEnd().split(/\r?\n/);
+  return lines.map((line) => `  | ${printable(line.slice(0, logLineCharsMax).replaceAll("\t", "  "))}`);
+}
+
+/** Whether its address takes connections, where no health check has shown that. */
+export async function isListening({ address, type, spec: { template } }: WorkloadShown): Promise<boolean> {
+  const target = parseAddress(address?.replace(/^https?:\/\/|\/$/g, "") ?? "");
+  if (target === null || type === "job" || template.health !== undefined || template.ports[0]?.protocol === "udp") return true;
+  const socket = connect({ ...target, signal: AbortSignal.timeout(1_000) });
+  return await once(socket, "connect")
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy());
+}

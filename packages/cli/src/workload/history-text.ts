@@ -1,0 +1,64 @@
+/** A workload's events in words. Bookkeeping gets no line. */
+import type { AccessEvent } from "@aether/core/access/events";
+import type { AuctionEvent } from "@aether/core/auction/events";
+import type { PlacementEvent } from "@aether/core/placement/events";
+import type { WorkloadEvent } from "@aether/core/workload/events";
+import type { WorkloadSpec } from "@aether/core/workload-spec/spec";
+import type { EntryAnswer } from "../context/api.ts";
+import { statusText } from "../placement/text.ts";
+import { momentText } from "../shell/moment.ts";
+import { printable } from "../shell/printable.ts";
+import { renderTable, type Column } from "../shell/table.ts";
+import { auctionOf, instanceOf, isDecided, outcomeText } from "./auction.ts";
+import { changedFields } from "./spec-text.ts";
+
+type Event = WorkloadEvent | AuctionEvent | PlacementEvent | AccessEvent;
+type Row = { readonly entry: EntryAnswer; readonly text: string };
+
+const columns: readonly Column<Row>[] = [
+  { title: "INDEX", cell: ({ entry }) => String(entry.index), right: true },
+  { title: "TIME", cell: ({ entry }) => momentText(entry.at) },
+  { title: "EVENT", cell: ({ text }) => printable(text), long: "wrap" },
+];
+
+const orders: Partial<Record<Event["type"], string>> = {
+  WorkloadStarted: "started",
+  WorkloadStopped: "stopped",
+  WorkloadRestarted: "restarted",
+  WorkloadRemoved: "removed",
+  WorkloadRecovered: "recovered",
+  WorkloadPurgeOrdered: "purged",
+  PlacementMoveRequested: "an instance was told to move",
+  PlacementRetired: "an instance was started again",
+};
+
+export function renderHistory(entries: readonly EntryAnswer[], room: number): string {
+  const rows: Row[] = [];
+  let spec: WorkloadSpec | undefined;
+  for (const entry of entries) {
+    for (const event of entry.events as readonly Event[]) {
+      const text = textOf(event, entry, spec);
+      if (text !== undefined && (text !== rows.at(-1)?.text || event.type !== "PlacementReported")) rows.push({ entry, text });
+      if (event.type === "WorkloadDeclared") ({ spec } = event);
+      if (event.type === "WorkloadPurged") spec = undefined;
+    }
+  }
+  return renderTable(columns, rows, false, room);
+}
+
+function textOf(event: Event, entry: EntryAnswer, before: WorkloadSpec | undefined): string | undefined {
+  const [actor, instance] = [entry.actor.replace(/^(?:operator|agent):/, ""), instanceOf(event.id)];
+  if (isDecided(event)) return outcomeText(auctionOf(entry, event));
+  if (event.type === "WorkloadDeclared")
+    return before ? `updated by ${actor}: ${changedFields(before, event.spec).join(", ")}` : `declared by ${actor}`;
+  if (event.type === "WorkloadRunDue") return `the run of ${momentText(event.dueAt)} is due`;
+  if (event.type === "WorkloadRunEnded") return `the run has ${event.outcome}`;
+  if (event.type === "PlacementReported")
+    return `${instance} on ${actor}: ${statusText({ ...event.state, state: event.state.phase })}`;
+  if (event.type === "PlacementStopOrdered")
+    return `${instance} is to stop: ${event.reason}${event.by === undefined ? "" : ` by ${event.by}`}`;
+  if (event.type === "PlacementAbandoned") return `${instance} is abandoned: its node is gone`;
+  if (event.type === "AccessOpened")
+    return `${`${event.kind} ${event.target}`.trim()} in ${instanceOf(event.placement)} on ${event.node}, by ${event.by} from ${event.address}`;
+  return event.type in orders ? `${orders[event.type]} by ${actor}` : undefined;
+}

@@ -1,0 +1,50 @@
+import { eventCatalog } from "@aether/core/catalog";
+import type { DomainEvent } from "@aether/core/kernel/event";
+import type { Api, EntryAnswer } from "../context/api.ts";
+import { newestEntries } from "../log/newest-entries.ts";
+import { orNull, readWorkload } from "../placement/read.ts";
+import type { Run } from "../shell/command.ts";
+import { exit, Failure, usage } from "../shell/failure.ts";
+import { renderHistory } from "./history-text.ts";
+import { withWorkloads } from "./with-workloads.ts";
+
+const ownNouns = ["workload", "auction", "access"];
+
+/** `aether workload history NAME`. With `-o json`, one entry a line. */
+export const run: Run = (call, shell) =>
+  withWorkloads(call, shell, async ({ api }) => {
+    const [name, count] = [call.arg("workload"), call.integer("last") ?? 100];
+    if (count < 1) throw usage("--last must be at least 1", "for example --last 20");
+    const entries = await readHistory(api, name, count);
+    if (entries.length === 0) {
+      await readWorkload(api, name);
+      throw new Failure(exit.notFound, `the log no longer holds entries about ${name}`, "[history] keep says how many it holds");
+    }
+    if (entries.length === count) shell.err(`note: these are the newest ${count} entries; --last N shows more\n`);
+    shell.out(
+      call.output === "json"
+        ? entries.map((entry) => `${JSON.stringify(entry)}\n`).join("")
+        : renderHistory(entries, shell.columns),
+    );
+    return exit.done;
+  });
+
+/** The histories of the workload and its newest placements as one, without the events of others in the same entries. */
+async function readHistory(api: Api, name: string, count: number): Promise<readonly EntryAnswer[]> {
+  const isOwn = ({ type, id }: DomainEvent): boolean => {
+    const noun = eventCatalog.get(type)?.noun ?? "";
+    return noun === "placement" ? id.startsWith(`${name}.`) : ownNouns.includes(noun) && id === name;
+  };
+  const found = new Map<number, EntryAnswer>();
+  const read = async (noun: string, id: string): Promise<void> => {
+    for (const entry of await newestEntries(api, noun, id, count))
+      found.set(entry.index, { ...entry, events: entry.events.filter(isOwn) });
+  };
+  const newest = (): readonly EntryAnswer[] => [...found.values()].toSorted((a, b) => a.index - b.index).slice(-count);
+  for (const noun of ownNouns) await read(noun, name);
+  const { instances = [], earlier = [] } = (await orNull(readWorkload(api, name))) ?? {};
+  const known = [...instances, ...earlier].toSorted((a, b) => b.since - a.since).map(({ placement }) => placement);
+  const made = newest().flatMap(({ events }) => events.filter(({ type }) => type === "PlacementMade").map(({ id }) => id));
+  for (const id of [...new Set([...known, ...made.toReversed()])].slice(0, count)) await read("placement", id);
+  return newest();
+}

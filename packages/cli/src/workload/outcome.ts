@@ -1,0 +1,57 @@
+/** What a command that has started a workload makes of its state. */
+import type { InstanceShown, WorkloadShown } from "@aether/core/scheduler/shapes";
+
+/** It counts once it has lasted `holdMs`. */
+export type Outcome = { readonly holdMs: number } & (
+  | { readonly is: "ready" | "waiting" | "stopped" | "pending" }
+  | { readonly is: "broken"; readonly instance: InstanceShown }
+);
+
+/** So many restarts are no accident. */
+const restartsMax = 2;
+/** Without a health check, a program that crashes at its start is `running` for a moment. */
+const provenMs = 1_000;
+/** Reasons to wait that pass by themselves: agents that are busy, or still connecting. */
+const passing = new Set(["late", "contact", "not-asked", "preemption"]);
+
+export const isCurrent = (instance: InstanceShown, { revision, run }: WorkloadShown): boolean =>
+  instance.revision === revision && instance.run === run;
+
+export interface Start {
+  /** A scheduled job was told to run now. */
+  readonly runsNow: boolean;
+  /** By placement: restarts that say nothing about this start. */
+  readonly restartsBefore: ReadonlyMap<string, number>;
+}
+
+export function outcomeOf(workload: WorkloadShown, start: Start): Outcome {
+  const { state, type, spec, waiting } = workload;
+  if (state === "stopping" || state === "stopped" || state === "removed") return { is: "stopped", holdMs: 0 };
+  // Without agents no due time is set.
+  if (spec.schedule && !start.runsNow)
+    return workload.nextRunAt === null ? { is: "waiting", holdMs: 10_000 } : { is: "ready", holdMs: 0 };
+  const instance = brokenInstance(workload, start);
+  if (instance !== undefined) return { is: "broken", instance, holdMs: 0 };
+  if (state === "succeeded" || state === "scheduled") return { is: "ready", holdMs: 0 };
+  if (state === "running" && type !== "job") return { is: "ready", holdMs: spec.template.health ? 0 : provenMs };
+  const reasons = waiting?.reasons ?? [];
+  // Instances of a job make room for each other.
+  const isBusy = workload.instances.some(
+    (one) => ["placed", "starting", "stopping"].includes(one.state) || (type === "job" && one.state === "running"),
+  );
+  if (reasons.length === 0 || isBusy) return { is: "pending", holdMs: Infinity };
+  return { is: "waiting", holdMs: reasons.some(({ reason }) => passing.has(reason)) ? 30_000 : 1_000 };
+}
+
+function brokenInstance(workload: WorkloadShown, { restartsBefore }: Start): InstanceShown | undefined {
+  const { instances, earlier, type, waiting } = workload;
+  const loops = ({ state, restarts, placement }: InstanceShown): boolean =>
+    state === "restarting" && restarts >= restartsMax && restarts !== restartsBefore.get(placement);
+  const goesOn = type === "job" && workload.state !== "failed" && workload.state !== "scheduled";
+  const crashed = goesOn
+    ? undefined
+    : instances.find((one) => isCurrent(one, workload) && (one.state === "failed" || loops(one)));
+  const placed = new Set(instances.map(({ name }) => name));
+  const refused = earlier.find((one) => one.state === "refused" && isCurrent(one, workload) && !placed.has(one.name));
+  return crashed ?? ((waiting?.reasons.length ?? 0) > 0 ? refused : undefined);
+}

@@ -1,0 +1,59 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/api/client-paths";
+import type { ParsedWorkload } from "@aether/core/workload-file/parse";
+import type { Written } from "../context/api.ts";
+import { readContexts } from "../context/contexts.ts";
+import { readWorkload } from "../placement/read.ts";
+import type { Invocation, Run } from "../shell/command.ts";
+import { exit, Failure } from "../shell/failure.ts";
+import { printResult } from "../shell/result.ts";
+import type { Shell } from "../shell/shell.ts";
+import { askWorkload } from "./change.ts";
+import { readWorkloadFile } from "./file.ts";
+import { followStart } from "./follow.ts";
+import { pinnedSpec } from "./pin.ts";
+import { changedFields, factLines, specFacts } from "./spec-text.ts";
+import { withWorkloads } from "./with-workloads.ts";
+
+/** `aether run FILE`. */
+export const run: Run = async (call, shell) => {
+  const parsed = await readWorkloadFile(call.arg("file"), call.text("name"), shell.env);
+  await (call.switched("dry-run") ? dryRun : declare)(parsed, call, shell);
+  return exit.done;
+};
+
+const declare = (parsed: ParsedWorkload, call: Invocation, shell: Shell): Promise<void> =>
+  withWorkloads(call, shell, async (connection) => {
+    const [{ api }, { name }] = [connection, parsed];
+    const spec = await pinnedSpec(parsed, connection, shell, true);
+    let written = await api.call<Written>("PUT", apiPaths.workloads.declare(name), {
+      body: { spec },
+      idempotencyKey: randomUUID(),
+    });
+    if (!written.changed && spec.schedule === undefined) {
+      const { state } = await readWorkload(api, name);
+      if (state === "succeeded" || state === "failed" || state === "degraded") written = await askWorkload(api, name, "start");
+    }
+    if (!written.changed) shell.err(`${name} is unchanged\n`);
+    await followStart(connection, name, written, call, shell);
+  });
+
+/** Without a cluster it checks the file alone. */
+async function dryRun(parsed: ParsedWorkload, call: Invocation, shell: Shell): Promise<void> {
+  const { name } = parsed;
+  if ((await readContexts(shell.home)).contexts.length === 0)
+    return printResult(call, shell, { name }, `the file of ${name} is valid; there is no cluster to compare it with`);
+  await withWorkloads(call, shell, async (connection) => {
+    const spec = await pinnedSpec(parsed, connection, shell, false);
+    const before = await readWorkload(connection.api, name).catch((error: unknown) => {
+      if (error instanceof Failure && error.reason === "not_found" && !error.message.startsWith("there is nothing at "))
+        return null;
+      throw error;
+    });
+    const changes = before === null ? [] : changedFields(before.spec, spec);
+    const update =
+      changes.length === 0 ? `has this spec already, and is ${before?.state}` : `would be updated: ${changes.join(", ")}`;
+    const words = `${factLines(specFacts(spec))}\n${name} ${before === null ? "would be created" : update}`;
+    printResult(call, shell, { name, exists: before !== null, changes, spec }, words);
+  });
+}

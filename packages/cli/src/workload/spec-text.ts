@@ -1,0 +1,52 @@
+/** A spec in words. */
+import { isDeepStrictEqual } from "node:util";
+import type { Amounts } from "@aether/core/bid/protocol";
+import { quoted } from "@aether/core/text/shell-quote";
+import type { Template, WorkloadSpec } from "@aether/core/workload-spec/spec";
+import { limitsText } from "../node/profile.ts";
+import { printable } from "../shell/printable.ts";
+
+type Facts = Readonly<Record<string, string | undefined>>;
+
+/** An empty value has no line. */
+export const factLines = (facts: Facts): string =>
+  Object.entries(facts)
+    .map(([key, value = ""]) => (value === "" ? "" : `${key.padEnd(11)}${printable(value)}\n`))
+    .join("");
+
+export const resourcesText = ({ diskBytes, ...others }: Amounts): string =>
+  limitsText({ ...others, ...(diskBytes > 0 && { diskBytes }) });
+
+const pairs = (labels: WorkloadSpec["labels"], sign = "="): string[] => Object.entries(labels).map((pair) => pair.join(sign));
+const fileText = (file: Template["image"]): string | undefined =>
+  file && ("reference" in file ? file.reference : `${file.name} (${file.digest.slice(0, 19)})`);
+
+export function specFacts({ type, schedule, tenant, labels, priority, spread, constraints, template }: WorkloadSpec): Facts {
+  const placing = [
+    `pool ${constraints.pool}`,
+    constraints.classes.length === 0 ? [] : `class ${constraints.classes.join(" or ")}`,
+    constraints.nodes.length === 0 ? [] : `node ${constraints.nodes.join(" or ")}`,
+    pairs(constraints.labels),
+    pairs(constraints.notLabels, "!="),
+    spread === undefined ? [] : `spread ${spread.strict ? "strictly " : ""}by ${spread.by}`,
+    `priority ${priority}`,
+  ];
+  return {
+    type: [type, template.kind, template.vm?.engine ?? [], template.singleton ? "singleton" : []].flat().join(", "),
+    schedule: schedule && `${schedule.cron} (${schedule.timeZone})`,
+    image: fileText(template.image),
+    artifact: fileText(template.artifact),
+    command: template.command.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quoted(word))).join(" "),
+    resources: resourcesText(template.resources),
+    placing: placing.flat().join(", "),
+    tenant,
+    labels: pairs(labels).join(", "),
+  };
+}
+
+const fieldsOf = ({ template, ...others }: WorkloadSpec): Record<string, unknown> => ({ ...others, ...template });
+
+export function changedFields(before: WorkloadSpec, after: WorkloadSpec): readonly string[] {
+  const [old, now] = [fieldsOf(before), fieldsOf(after)];
+  return Object.keys({ ...old, ...now }).filter((field) => !isDeepStrictEqual(old[field], now[field]));
+}

@@ -1,0 +1,131 @@
+/** Workloads on a real cluster of three members with agents. The happy path is docs/workloads.md, typed by pages.process.test.ts. */
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
+import type { WorkloadShown } from "@aether/core/scheduler/shapes";
+import { Operator, type Ended } from "../testing/operator.ts";
+
+const fixtures = join(import.meta.dirname, "../../../../fixtures");
+const fixture = (path: string): string => readFileSync(join(fixtures, path), "utf8");
+const operator = new Operator("local", fixture("clusters/start.toml"));
+const hello = fixture("workloads/hello.toml");
+const soon = { timeout: 60_000, interval: 200 };
+
+async function aether(line: string, code = 0): Promise<Ended> {
+  const ended = await operator.run(...line.split(" "));
+  expect(ended.code, `${line}\n${ended.stdout}${ended.stderr}`).toBe(code);
+  return ended;
+}
+function write(name: string, text: string): string {
+  writeFileSync(join(operator.folder, name), text);
+  return join(operator.folder, name);
+}
+const run = (name: string, text: string, code = 0): Promise<Ended> => aether(`run ${write(`${name}.toml`, text)}`, code);
+const show = (name: string): Promise<WorkloadShown> => operator.json("workload", "show", name);
+const get = async (url: string | null): Promise<string> => (await fetch(url ?? "")).text();
+const lastLine = ({ stdout }: Ended): string => stdout.trimEnd().split("\n").at(-1) ?? "";
+
+async function kill(registry: "instances" | "agent-instances", node: string | null): Promise<void> {
+  const target = operator.instances(registry).find(({ name }) => name === node)!.process!;
+  signalProcess(target, "SIGKILL");
+  await awaitEnd(target, 10_000);
+}
+
+beforeAll(() => aether(`cluster bootstrap --config ${operator.file}`), 200_000);
+afterAll(async () => {
+  await operator.run("cluster", "destroy", "--yes");
+  await operator.dispose();
+}, 120_000);
+
+describe("workloads", { timeout: 180_000 }, () => {
+  it("run on the winner, and an update replaces them", async () => {
+    const first = await run("hello", hello);
+    const [, winner] = /hello\.0: (n\d) won auction \d+-\d+ with \d+/.exec(first.stderr) ?? [];
+    expect(await get(lastLine(first))).toBe(`Hello from hello.0 on ${winner}\n`);
+    expect(await operator.json("auction", "show", "hello")).toMatchObject({ winner });
+    const changed = write("hello.toml", hello.replace('"Hello"', '"Moin"'));
+    expect(await operator.json("run", changed, "--dry-run")).toMatchObject({ changes: ["environment"] });
+    expect(await get(lastLine(first))).toMatch(/^Hello/);
+    const address = lastLine(await aether(`run ${changed}`));
+    expect(await get(address)).toMatch(/^Moin/);
+    expect(await show("hello")).toMatchObject({
+      state: "running",
+      revision: 2,
+      waiting: null,
+      instances: [{ state: "running", address }],
+    });
+    expect((await aether("__complete workload he")).stdout).toBe("hello\n");
+    expect((await aether("workload stop helo", 3)).stderr).toContain("did you mean hello?");
+  });
+
+  it("wait with their reasons, until a node fits", async () => {
+    const { stderr } = await run("picky", 'type = "job"\ncommand = ["true"]\nconstraints.classes = ["gpu"]', 5);
+    expect(stderr).toMatch(/class: 3 nodes do not match\nit is tried again/);
+    const watch = operator.begin(["workload", "list", "--watch"]);
+    try {
+      await expect.poll(() => watch.stdout(), soon).toMatch(/added +picky +waiting/);
+      await aether("node label n2 --class gpu");
+      await expect.poll(() => watch.stdout(), soon).toMatch(/changed +picky +succeeded .* n2/);
+    } finally {
+      watch.process.kill();
+    }
+  });
+
+  it("that crash end the command with the cause and the log", async () => {
+    expect((await run("crash", 'command = "echo no database >&2; exit 3"', 1)).stderr).toMatch(
+      /keeps ending .*code 3.*\n {2}\| no database/,
+    );
+    await aether("workload remove crash --purge");
+    await aether("workload show crash", 3);
+  });
+
+  it("keep a volume from run to run, and lose it only when that is confirmed", async () => {
+    write("count.sh", '#!/bin/sh\necho x >> data/runs; echo "run $(wc -l < data/runs)"\n');
+    const job = 'type = "job"\nartifact = "./count.sh"\nvolumes = [{ name = "data", path = "data", size = "1MiB" }]';
+    expect((await run("count", job)).stdout).toContain("| run 1");
+    expect((await run("count", job)).stdout).toContain("| run 2");
+    await aether("workload remove count --volumes", 4);
+    await aether("workload remove count");
+    await aether("workload recover count");
+    expect((await aether("workload start count")).stdout).toContain("| run 3");
+    await aether("workload remove count --volumes --yes");
+    expect((await run("count", job)).stdout).toContain("| run 1");
+  });
+
+  it("leave a node that drains", async () => {
+    await run("hello-daemon", fixture("workloads/hello-daemon.toml"));
+    const { node } = await show("hello");
+    expect((await aether(`node show ${node}`)).stdout).toMatch(/reserved +cpu 0\.6, memory 160 MiB[^]*\nhello\.0 +running/);
+    const { stderr } = await aether(`node drain ${node}`);
+    const moved = await show("hello");
+    expect(stderr).toContain(`hello.0 moved to ${moved.node}`);
+    expect(stderr).toContain(`hello-daemon.${node} stopped`);
+    expect(await get(moved.address)).toContain(`on ${moved.node}`);
+    expect(await operator.json("node", "show", node!)).toMatchObject({ instances: [], reserved: { memoryBytes: 0 } });
+    await aether(`node undrain ${node}`);
+  });
+
+  it("outlive their agent, whose successor can stop them", async () => {
+    const { node, address } = await show("hello");
+    await kill("agent-instances", node);
+    expect(await get(address)).toContain(`on ${node}`);
+    await aether("cluster start");
+    await aether("workload stop hello");
+    await expect.poll(() => get(address).catch(() => "gone"), soon).toBe("gone");
+  });
+
+  it("run once for each due time while the leader is killed", async () => {
+    const record = join(operator.folder, "due-times");
+    const times = (): number[] =>
+      existsSync(record) ? readFileSync(record, "utf8").split("\n").slice(0, -1).map(Date.parse) : [];
+    await run("tick", `schedule = "* * * * * *"\ncommand = 'echo $AETHER_DUE_AT >> ${record}'`);
+    await expect.poll(() => times().length, soon).toBeGreaterThan(0);
+    const status = await operator.json<{ leader: string }>("cluster", "status");
+    expect(status).toMatchObject({ workloads: { stopped: 1, succeeded: 2 } });
+    await kill("instances", status.leader);
+    await expect.poll(() => times().at(-1), soon).toBeGreaterThan(Date.now() + 2_000);
+    const ran = times();
+    expect(ran).toEqual(ran.map((_, at) => ran[0]! + at * 1_000));
+  });
+});
