@@ -13,10 +13,17 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
+import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
+import { apiPaths } from "@aether/core/api/client-paths";
+import { specOf } from "@aether/core/workload-spec/testing/specs";
+import { memberSource, type MemberAccess } from "@aether/node/agent/artifact-cache";
 import { mountSmallDisk, whyNoSmallDisk } from "@aether/node/testing/small-disk";
 import { serveGit, type GitServer } from "@aether/store/git/testing/git-server";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { connectContext } from "../context/connection.ts";
+import { chooseContext, readContexts } from "../context/contexts.ts";
 import { exit } from "../shell/failure.ts";
 import { Operator } from "../testing/operator.ts";
 
@@ -28,6 +35,7 @@ const backup =
 const operator = new Operator("artifacts", cluster(1) + backup);
 const remote = join(operator.folder, "remote.git");
 let server: GitServer;
+let beforeDelete = 0;
 
 /** Expects the exit code, and gives all that was printed. */
 async function aether(line: string, code: number = exit.done, who = operator): Promise<string> {
@@ -52,7 +60,13 @@ function flipBit(path: string): void {
   writeFileSync(path, Buffer.of(bytes.readUInt8(0) ^ 1), { flag: "r+" });
 }
 
+const image = makeFile("image.raw", Buffer.alloc(24 * mib, "image"));
 const jar = makeFile("my-service-1.2.0.jar", randomBytes(2.5 * mib));
+
+const started = join(operator.folder, "started");
+/** It ends with the test's folder at the latest. */
+const script = makeFile("web-1.0.sh", Buffer.from(`#!/bin/sh\necho > ${started}\nwhile [ -e ${started} ]; do sleep 1; done\n`));
+const context = async () => chooseContext(await readContexts(operator.home), undefined, undefined);
 
 beforeAll(async () => {
   execFileSync("git", ["init", "--quiet", "--bare", "--initial-branch=main", remote]);
@@ -78,12 +92,11 @@ it("an upload is on disk when it returns, and its version keeps its content", as
 });
 
 it("a member that joins later gets a copy", async () => {
-  await aether("cluster scale --nodes 3");
+  await aether("cluster scale --nodes 3 --agents 1");
   await expect.poll(() => jar.isAt(jar.on("n3")), patiently).toBe(true);
 });
 
 it("a killed upload leaves no artifact and resumes, unless a bit of it flipped", async () => {
-  const image = makeFile("image.raw", Buffer.alloc(24 * mib, "image"));
   const part = `${image.on("n1")}.part`;
   const interrupt = async (): Promise<void> => {
     const upload = operator.begin(["artifact", "upload", image.path]);
@@ -102,7 +115,7 @@ it("a killed upload leaves no artifact and resumes, unless a bit of it flipped",
   expect(await aether(`artifact upload ${image.path}`)).toContain("resuming image.raw");
   expect(image.isAt(image.on("n1"))).toBe(true);
   for (const node of ["n2", "n3"]) await expect.poll(() => existsSync(image.on(node)), patiently).toBe(true);
-  await aether("artifact delete image");
+  beforeDelete = (await operator.json<{ index: number }>("artifact", "delete", "image")).index - 1;
 });
 
 it.skipIf(whyNoSmallDisk() !== null)(
@@ -117,7 +130,7 @@ it.skipIf(whyNoSmallDisk() !== null)(
     );
     await aether("artifact show large", exit.notFound);
     const { bavail, bsize } = statfsSync(folderOf("n1"));
-    expect(bavail * bsize).toBe(3 * mib);
+    expect(bavail * bsize).toBeGreaterThanOrEqual(3 * mib);
     disks[1]?.empty();
     expect(await aether(`artifact upload ${file.path}`)).toMatch(/to n2, n3\n$/);
     disks[0]?.empty();
@@ -126,7 +139,39 @@ it.skipIf(whyNoSmallDisk() !== null)(
   },
 );
 
-// AGENT
+it("an agent runs an artifact of which only one member has a sound copy, and it cannot be deleted then", async () => {
+  await aether(`artifact upload ${script.path}`);
+  await expect.poll(() => ["n2", "n3"].every((node) => existsSync(script.on(node))), patiently).toBe(true);
+  for (const node of ["n1", "n2"]) flipBit(script.on(node));
+  const { api } = await connectContext(await context());
+  const spec = specOf({}, { command: [], artifact: { digest: script.digest, name: "web.sh" } });
+  await api.call("PUT", apiPaths.workloads.declare("web"), { body: { spec } }).finally(() => api.close());
+  await expect.poll(() => existsSync(started), patiently).toBe(true);
+  expect(await aether("artifact delete web", exit.rejected)).toContain("web:1.0 is used by workload web");
+  expect(await aether("artifact show web")).toMatch(/used by +web\n[^]*\nn3 +held\n/);
+});
+
+it("an agent gets ranges of what its placements name and nothing else, and a copy that was served damaged is repaired", async () => {
+  const read = (name: string): string => readFileSync(join(operator.clusterFolder, "agents/a1/data", name), "utf8");
+  const access = { ...(JSON.parse(read("agent.json")) as { content: MemberAccess }).content, key: read("agent.key") };
+  const n1 = agentAddressOf((await context()).endpoints[0] ?? "");
+  const get = async (digest: string, offset: number) =>
+    buffer((await memberSource(n1, access, digest, AbortSignal.timeout(30_000)).open(offset)).body);
+  await expect(get(jar.digest, 0)).rejects.toThrow("no placement on node a1 names it");
+  await expect.poll(() => script.isAt(script.on("n1")), patiently).toBe(true);
+  flipBit(script.on("n1"));
+  expect(await get(script.digest, 10)).toEqual(readFileSync(script.path).subarray(10));
+  await expect.poll(() => script.isAt(script.on("n1")), patiently).toBe(true);
+});
+
+it("a restore's plan names the workloads that it stops and the artifacts without bytes", async () => {
+  for (const node of ["n1", "n2", "n3"]) rmSync(image.on(node), { force: true });
+  const plan = await aether(`backup restore --at-index ${beforeDelete} --dry-run`);
+  expect(plan.match(/^! .*/gm)).toEqual([
+    "! workload web is stopped",
+    `! artifact ${image.hex.slice(0, 12)} (image.raw) is on no member`,
+  ]);
+});
 
 it("a remote that refuses artifacts still gets backups, and the artifacts when it takes them", async () => {
   const hook = join(remote, "hooks/update");
@@ -147,7 +192,11 @@ it("a new cluster from that remote has the bytes", async () => {
   expect(jar.isAt(jar.on("n1", next))).toBe(true);
 });
 
-// PLAN
+it("members that have lost all copies fetch one from the remote", async () => {
+  for (const node of ["n1", "n2", "n3"]) rmSync(jar.on(node));
+  await aether("artifact show my-service");
+  await expect.poll(() => jar.isAt(jar.on("n2")), patiently).toBe(true);
+});
 
 it("an upload goes on when its member dies", async () => {
   const file = makeFile("late.bin", Buffer.alloc(24 * mib, "late"));

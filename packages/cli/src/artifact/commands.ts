@@ -13,7 +13,7 @@ export const artifactCommands: readonly CommandSpec[] = [
       "changes its content. To resume an interrupted upload, run it again.",
     examples: [
       { line: "aether artifact upload my-service-1.2.0.jar", about: "as my-service:1.2.0" },
-      { line: "aether artifact upload disk.qcow2 --name debian --version 13", about: "" },
+      { line: "aether artifact upload a.img --name os --version 13", about: "" },
     ],
     args: [{ name: "file", about: "the file to upload", completion: "file" }],
     flags: [

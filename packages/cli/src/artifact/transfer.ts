@@ -47,7 +47,7 @@ export async function transferTo(api: Api, transfer: Transfer): Promise<readonly
     const done = copies.reduce((sum, copy) => sum + copy.received, received);
     if (done > most) [most, since] = [done, performance.now()];
     if (performance.now() - since > patienceMs(bytes)) throw new Failure(exit.notReady, "the members make no progress", "");
-    const copying = copies.filter((copy) => copy.state === "copying").map((copy) => copy.received);
+    const copying = copies.filter((copy) => copy.state === "copying" && copy.received < bytes).map((copy) => copy.received);
     if (state === "receiving") await sendParts(api, transfer, received);
     else if (copying.length === 0) say("verifying", received);
     else say("replicating", Math.max(...copying));

@@ -1,4 +1,6 @@
 /** What a restore would change, or what differs between two commits, for people. */
+import { shortDigest } from "@aether/core/artifact/names";
+import type { RestorePlan } from "../context/api.ts";
 import { counted } from "../shell/counted.ts";
 import { printable } from "../shell/printable.ts";
 import type { Paint } from "../shell/shell.ts";
@@ -17,7 +19,7 @@ export interface ShownThing {
 }
 
 /** The part of a plan that is shown. `things` may hold only the first of them. */
-export interface ShownPlan {
+export interface ShownPlan extends Pick<RestorePlan, "disrupted" | "missingArtifacts"> {
   readonly created: number;
   readonly changed: number;
   readonly removed: number;
@@ -43,8 +45,30 @@ export function renderPlan(plan: ShownPlan, paint: Paint): string {
     more(total - shown.length),
     ...kept,
     more(plan.kept.length - kept.length),
+    ...warningsOf(plan, paint),
     `${summaryOf(plan)}\n`,
   ].join("");
+}
+
+const effects = {
+  stopped: "is stopped",
+  replaced: "has its instances replaced",
+  reduced: "loses instances",
+  moved: "leaves the nodes that no longer match",
+};
+
+function warningsOf({ disrupted = [], missingArtifacts = [] }: ShownPlan, paint: Paint): readonly string[] {
+  const lists = [
+    disrupted.map(({ name, effect }) => `workload ${name} ${effects[effect]}`),
+    missingArtifacts.map(({ digest, file }) => `artifact ${shortDigest(digest)} (${printable(file)}) is on no member`),
+  ];
+  return [
+    ...lists.flatMap((lines) => [
+      ...lines.slice(0, thingsMax).map((line) => `${paint("yellow", "!")} ${line}\n`),
+      more(lines.length - thingsMax),
+    ]),
+    missingArtifacts.length === 0 ? "" : "  members fetch what the remote has; for the rest: aether artifact upload FILE\n",
+  ];
 }
 
 const more = (count: number): string => (count <= 0 ? "" : `… and ${count} more (-o json shows up to 10,000)\n`);
@@ -66,7 +90,8 @@ export function summaryOf(plan: Omit<ShownPlan, "things">): string {
 export const isEmpty = ({ created, changed, removed }: Pick<ShownPlan, "created" | "changed" | "removed">): boolean =>
   created + changed + removed === 0;
 
-const nameOf = ({ noun, id }: { readonly noun: string; readonly id: string }): string => `${noun} ${printable(id)}`;
+const nameOf = ({ noun, id }: { readonly noun: string; readonly id: string }): string =>
+  `${noun} ${printable(noun === "artifact" ? shortDigest(id) : id)}`;
 
 const signs = { created: ["green", "+"], changed: ["yellow", "~"], removed: ["red", "-"] } as const;
 

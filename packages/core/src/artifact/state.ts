@@ -27,7 +27,7 @@ export const artifacts: Table<ArtifactRow, "name" | "tag" | "short"> = {
   due: expiryOf,
 };
 
-/** The workloads that name it, removed ones too. Their table is given by name, because their rules import this file. */
+/** The workloads that name it, removed ones too. Their table is given by name, because their folder imports this one. */
 export const usersOf = (world: World, digest: string): readonly string[] =>
   world.by("workload", "artifact", digest).map(({ id }) => id);
 

@@ -146,7 +146,16 @@ export const BackupPlan = named("BackupPlan", Schema.Struct(plan));
 
 /** What a restore brings back: a commit, or the state at an index of the log. */
 const Source = Schema.Struct({ commit: Schema.optionalKey(Text), index: Count, at: Count });
-export const RestorePlan = named("RestorePlan", Schema.Struct({ ...plan, source: Source }));
+/** Each list is left out when it is empty. */
+const impact = {
+  /** Running workloads that would lose instances. */
+  disrupted: Schema.optionalKey(
+    Schema.Array(Schema.Struct({ name: Text, effect: Schema.Literals(["stopped", "replaced", "reduced", "moved"]) })),
+  ),
+  /** No member that answers has their bytes. */
+  missingArtifacts: Schema.optionalKey(Schema.Array(Schema.Struct({ digest: Text, file: Text }))),
+};
+export const RestorePlan = named("RestorePlan", Schema.Struct({ ...plan, ...impact, source: Source }));
 
 export const RestoreAnswer = named(
   "Restored",

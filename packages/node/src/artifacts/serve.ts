@@ -6,12 +6,15 @@ import { agentLevel } from "@aether/core/agent-protocol/endpoint";
 import { agents } from "@aether/core/agent/state";
 import { agentArtifactsPath } from "@aether/core/artifact/names";
 import { reject } from "@aether/core/kernel/command";
+import type { World } from "@aether/core/kernel/world";
 import type { PlacementView } from "@aether/core/placement/assignment";
+import { placements } from "@aether/core/placement/state";
+import { placementView } from "@aether/core/placement/view";
 import { artifactsOf } from "@aether/core/workload-spec/artifacts";
 import { sendProblem } from "../http/problem.ts";
 import { rowRefusal } from "../sessions/admission.ts";
 import type { ServeArtifact } from "../sessions/listener.ts";
-import type { ArtifactParts, ArtifactService } from "./service.ts";
+import type { ArtifactService } from "./service.ts";
 
 const agentsMax = 16;
 const stalledMs = 30_000;
@@ -59,7 +62,7 @@ export function artifactsForAgents(service: ArtifactService, clusterId: string):
       rowRefusal(store.world.get(agents, agent.name)?.row, agent) !== null
     )
       return sendProblem(res, reject("unauthenticated", `the certificate of node ${agent.name} is outdated or revoked`));
-    if (!isPlacedOn(service.parts, agent.name, digest))
+    if (!isPlacedOn(store.world, agent.name, digest))
       return sendProblem(res, reject("forbidden", `no placement on node ${agent.name} names it`));
     if (sending >= agentsMax) return sendProblem(res, reject("too_many", `it serves ${sending} other downloads`));
     sending++;
@@ -68,11 +71,8 @@ export function artifactsForAgents(service: ArtifactService, clusterId: string):
 }
 
 /** By the agent's view, so that it can read exactly what it is told to run. */
-function isPlacedOn({ registry, store }: ArtifactParts, agent: string, digest: string): boolean {
-  const view = registry.noun("placement")?.view;
-  if (typeof view?.to !== "object") return false;
-  return store.world.by("placement", view.to.index, agent).some(({ row }) => {
-    const shown = view.render(row, agentLevel, store.world) as PlacementView | undefined;
+const isPlacedOn = (world: World, agent: string, digest: string): boolean =>
+  world.by(placements, "node", agent).some(({ row }) => {
+    const shown = placementView.render(row, agentLevel, world) as PlacementView | undefined;
     return shown?.wanted === "running" && artifactsOf(shown.template).some((file) => file.digest === digest);
   });
-}

@@ -129,7 +129,6 @@ export class ArtifactService {
 
   /** After the file was served: a reader that found it damaged cannot say so. */
   recheck(digest: string): void {
-    if (this.folder.isBusy(digest)) return;
     this.folder
       .exclusive(digest, () => this.#isSound(digest, servedVerifiedMs))
       .catch(({ message }: Error) => this.signal.aborted || this.parts.log.warn("artifact-unreadable", { digest, why: message }));

@@ -19,6 +19,8 @@ import type { BackupService } from "./service.ts";
 export interface BackupDeps extends OperationDeps {
   readonly cluster: { readonly id: string; readonly name: string };
   readonly backups: BackupService;
+  /** The digests whose bytes a member has. Default: none. */
+  readonly heldArtifacts?: () => Promise<ReadonlySet<string>>;
   /** What entries are dated by, Unix milliseconds. */
   readonly clock: () => number;
 }

@@ -6,6 +6,7 @@ import type { WantedThing } from "@aether/core/backup/thing-files";
 import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { World } from "@aether/core/kernel/world";
 import type { RestoreSource } from "@aether/core/restoration/state";
+import { disruptedWorkloads, neededArtifacts } from "@aether/core/workload/restore-impact";
 import type { BackupReader } from "@aether/store/backup/backup-reader";
 import { indexAt, worldAt } from "@aether/store/backup/world-at";
 import { stretchAt, type Stretch } from "@aether/store/backup/times-ahead";
@@ -20,6 +21,13 @@ import { RestoreRunner, type RestorePlan, type Submit } from "./restore-runner.t
 type Asking = typeof shapes.PlanRequest.Type;
 type ShownSource = (typeof shapes.RestorePlan.Type)["source"];
 
+interface Planned {
+  readonly plan: RestorePlan;
+  readonly source: RestoreSource;
+  /** Those that were chosen, also unchanged ones. */
+  readonly artifacts: readonly WantedThing[];
+}
+
 const submitMs = 10_000;
 
 export async function planRestoration(d: BackupDeps, asked: Asking): Promise<typeof shapes.RestorePlan.Type | Rejection> {
@@ -29,7 +37,15 @@ export async function planRestoration(d: BackupDeps, asked: Asking): Promise<typ
   if (plan.refused !== null) return plan.refused;
   const from = source.commit ?? `index ${source.index}`;
   const shown = planSummary(plan, { from: "now", to: from, limit: asked.limit ?? thingsLimitDefault });
-  return { index: d.store.applied, ...shown, digest: plan.digest, source: shownSource(source) };
+  return { index: d.store.applied, ...shown, ...(await impactOf(d, planned)), digest: plan.digest, source: shownSource(source) };
+}
+
+async function impactOf(d: BackupDeps, { plan, artifacts }: Planned) {
+  const disrupted = disruptedWorkloads(d.store.world, plan.things);
+  const needed = neededArtifacts(artifacts, plan.things);
+  const held = needed.size === 0 ? undefined : await d.heldArtifacts?.();
+  const missingArtifacts = [...needed].flatMap(([digest, file]) => (held?.has(digest) === true ? [] : [{ digest, file }]));
+  return { ...(disrupted.length > 0 && { disrupted }), ...(missingArtifacts.length > 0 && { missingArtifacts }) };
 }
 
 /** The caller's rights count for every step: commands are submitted as the caller. */
@@ -59,11 +75,7 @@ const runnerOf = ({ registry }: BackupDeps): RestoreRunner =>
   new RestoreRunner({ registry, rest: () => readTurns.next(), due: () => readTurns.due });
 
 /** `more`: a restore of the same may follow. */
-async function planOf(
-  d: BackupDeps,
-  asked: Asking,
-  more: boolean,
-): Promise<{ readonly plan: RestorePlan; readonly source: RestoreSource } | Rejection> {
+async function planOf(d: BackupDeps, asked: Asking, more: boolean): Promise<Planned | Rejection> {
   const at = await readPoint(d, "linearizable");
   if (typeof at !== "number") return at;
   return reading(d, async (reader) => {
@@ -72,7 +84,11 @@ async function planOf(
     if ("rejected" in found) return found;
     if (more && found.source.commit === null) d.backups.moments.keep(found);
     const plan = await runnerOf(d).plan(d.store.world, found.things, chosen);
-    return { plan, source: found.source };
+    return {
+      plan,
+      source: found.source,
+      artifacts: found.things.filter(({ noun, id }) => noun === "artifact" && chosen(noun, id)),
+    };
   });
 }
 

@@ -97,6 +97,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
       registry,
       cluster,
       clock: d.clock.now,
+      heldArtifacts: () => artifacts.heldAnywhere(),
       get backups() {
         return backups.current;
       },
