@@ -171,4 +171,17 @@ describe("access to workloads", { timeout: 120_000 }, () => {
     await logs.prints("three\n");
     expect(logs.stdout()).toBe("one\ntwo\nthree\n");
   });
+
+  it("revoking a node ends its streams, without its agent's help", async () => {
+    const { node } = await operator.json<WorkloadShown>("workload", "show", "web");
+    const command = await sleeper();
+    const agent = operator.instances("agent-instances").find(({ name }) => name === node)?.process;
+    if (!agent) throw new Error(`no agent runs as ${node}`);
+    signalProcess(agent, "SIGSTOP");
+    await sh(`aether node revoke ${node}`);
+    // Sooner than silence would end it.
+    await expect.poll(() => command.process.exitCode, { timeout: 20_000 }).toBe(exit.notReady);
+    signalProcess(agent, "SIGCONT");
+    await command.isKilled();
+  });
 });
