@@ -1,0 +1,43 @@
+import { describe, expect, it, vi } from "vitest";
+import { Needs } from "./needs.ts";
+import { conditionOf, cpuSupply, diskSupply, memorySupply } from "./offer.ts";
+
+describe("an offer", () => {
+  const start = { count: 4, busy: 0, idle: 0, steal: 0 };
+
+  it("counts as outside use neither our workloads, nor caches, nor root's blocks", () => {
+    const meminfo = "MemTotal: 1000 kB\nMemAvailable: 5 kB\nCached: 500 kB\nAnonPages: 300 kB\nShmem: 20 kB\n";
+    expect(memorySupply(meminfo, 100 * 1024)).toEqual({ total: 1_000 * 1024, outside: 220 * 1024 });
+    expect(cpuSupply(start, { count: 4, busy: 40, idle: 50, steal: 10 }, 500)).toEqual({ total: 4_000, outside: 1_500 });
+    expect(diskSupply({ bsize: 10, blocks: 100, bfree: 70, bavail: 20 }, 50)).toEqual({ total: 500, outside: 250 });
+  });
+
+  it("keeps unknown what cannot be read", () => {
+    const supplies = [memorySupply("MemTotal: 1000 kB\n", 0), cpuSupply(start, start, 0), diskSupply({ bsize: 1, blocks: 0, bfree: 0, bavail: 0 }, 0)];
+    expect(supplies).toEqual(["unknown", "unknown", "unknown"]);
+    const wear = [{ device: "sda", usedPercent: "unknown", failing: false }] as const;
+    expect(conditionOf({ temperatures: [], wear })).toEqual({ thermalMargin: "unknown", wear: "unknown" });
+  });
+
+  it("has the margin of the sensor nearest to its limit, and the most worn disk", () => {
+    const temperatures = [
+      { sensor: "cpu", celsius: 85, highCelsius: 90, criticalCelsius: 105 },
+      { sensor: "board", celsius: 67.5, highCelsius: "unknown", criticalCelsius: "unknown" },
+    ] as const;
+    const wear = [3, 40].map((usedPercent) => ({ device: "d", usedPercent, failing: false }));
+    expect(conditionOf({ temperatures, wear })).toEqual({ thermalMargin: 12, wear: 40 });
+  });
+});
+
+it("a slow probe makes no bid late, runs once at a time, and its lack does not stick", async () => {
+  let now = 0;
+  const slow = Promise.withResolvers<string>();
+  const probe = vi.fn<() => Promise<string | null>>().mockReturnValueOnce(slow.promise).mockResolvedValue(null);
+  const needs = new Needs({ now: () => now, after: (ms, f) => clearTimeout.bind(null, setTimeout(f, ms)) }, probe);
+  expect(await needs.lacks(["qemu"], 1)).toEqual({});
+  const beforeStart = needs.lackOf("qemu");
+  slow.resolve("broken");
+  expect([await beforeStart, await needs.lacks(["qemu"], 1), probe.mock.calls.length]).toEqual(["broken", { qemu: "broken" }, 1]);
+  now += 5_000;
+  expect(await needs.lacks(["qemu"], 1)).toEqual({});
+});

@@ -1,0 +1,295 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { leaseMs, stopMs } from "@aether/core/agent-protocol/times";
+import type { Exit, PlacementReport } from "@aether/core/placement/report";
+import type { Orders } from "../ports.ts";
+import type { Observation, Runtime } from "../runtime/runtime.ts";
+import { assignmentOf, noInputs } from "../runtime/testing/task.ts";
+import { emptyView } from "../view.ts";
+import type { TaskRecord, WorkPorts } from "./ports.ts";
+import { steadyMs } from "./restart-policy.ts";
+import { preparationsMax, Supervisor } from "./supervisor.ts";
+
+const pass = (ms = 0) => vi.advanceTimersByTimeAsync(ms);
+const forEver = (): Promise<void> => new Promise(() => {});
+const works = (): Promise<void> => Promise.resolve();
+const fails = (why: string) => (): Promise<void> => Promise.reject(new Error(why));
+
+/** A node whose workloads ignore their stop signal. */
+class Node {
+  readonly records = new Map<string, TaskRecord>();
+  readonly seen = new Map<string, Observation>();
+  readonly starts: number[] = [];
+  readonly deletedVolumes: string[] = [];
+  readonly #exits = new Map<string, (exit: Exit) => void>();
+  #leaseUntil = 0;
+  #things: Record<string, unknown> = {};
+  disk = works;
+  health = works;
+  launch = works;
+  prepare: Runtime["prepare"] = works;
+  supervisor = this.#agent("first");
+
+  async show(things = this.#things, orders: Partial<Orders> = {}): Promise<void> {
+    this.#things = things;
+    this.supervisor.obey({ view: { ...emptyView, things }, carries: true, settled: true, leaseUntil: 0, ...orders });
+    await pass();
+  }
+
+  report = (id = "a") => this.supervisor.observe().states[`placement/${id}`] as PlacementReport | undefined;
+  runs = (id = "a"): boolean => this.seen.get(id)?.state === "running";
+
+  exit(code: number, id = "a"): void {
+    const exit = { code, signal: null, oom: false };
+    this.seen.set(id, { state: "exited", exit });
+    this.#exits.get(id)?.(exit);
+  }
+
+  restartAgent(boot = "first"): Promise<void> {
+    void this.supervisor.close();
+    if (boot !== "first") this.seen.clear();
+    this.supervisor = this.#agent(boot);
+    return this.show();
+  }
+
+  #agent(boot: string): Supervisor {
+    const after: WorkPorts["clock"]["after"] = (ms, f) => clearTimeout.bind(null, setTimeout(f, ms));
+    const runtime: Runtime = {
+      probe: async () => null,
+      prepare: (task, signal) => this.prepare(task, signal),
+      start: async ({ id }) => {
+        await this.launch();
+        this.starts.push(Date.now());
+        this.seen.set(id, { state: "running", exited: new Promise((resolve) => this.#exits.set(id, resolve)), unenforced: ["memory"] });
+      },
+      observe: async ({ id }) => this.seen.get(id) ?? { state: "absent" },
+      stop: async ({ id }, graceMs) => {
+        const seen = this.seen.get(id);
+        if (seen?.state === "running") await seen.exited.finally(after(graceMs, () => this.exit(137, id)));
+      },
+      remove: async ({ id }) => void this.seen.delete(id),
+      exec: () => Promise.reject(new Error("not used")),
+    };
+    const ports: WorkPorts = {
+      boot,
+      clock: { now: () => Date.now(), after },
+      log: { info: () => undefined, warn: () => undefined },
+      store: {
+        save: (record) => this.disk().then(() => void this.records.set(record.id, record)),
+        delete: async (id) => void this.records.delete(id),
+        saveLease: (until) => (this.#leaseUntil = until),
+      },
+      resources: {
+        acquire: async (id, assignment) => ({ ...assignment, id, folder: id, host: "10.0.0.7", ports: {}, artifacts: {}, volumes: {} }),
+        renew: async (task) => task,
+        inputsOf: async () => noInputs,
+        release: works,
+        deleteVolume: async (id) => void this.deletedVolumes.push(id),
+      },
+      runtimeOf: async () => runtime,
+      checkHealth: () => this.health(),
+      onChange: () => undefined,
+    };
+    return new Supervisor(ports, { records: [...this.records.values()], leaseUntil: this.#leaseUntil });
+  }
+}
+
+const placed = (...args: Parameters<typeof assignmentOf>) => ({ "placement/a": assignmentOf(...args) });
+const restart = { when: "on-failure", attempts: 3, delayMs: 1_000, delayMaxMs: 3_000 } as const;
+let node: Node;
+
+beforeEach(() => {
+  vi.useFakeTimers({ now: 0 });
+  node = new Node();
+});
+afterEach(() => void vi.useRealTimers());
+
+describe("orders", () => {
+  it("take a placement from running to deleted", async () => {
+    await node.show(placed());
+    expect(node.report()).toMatchObject({ phase: "running", host: "10.0.0.7", unenforced: ["memory"] });
+    await node.show(placed({}, { run: 2 }));
+    expect(node.report()).toMatchObject({ phase: "restarting", run: 1 });
+    await pass(5_000);
+    expect(node.report()).toMatchObject({ phase: "running", run: 2, restarts: 0 });
+    await node.show(placed({}, { wanted: "stopped" }));
+    expect(node.report()?.phase).toBe("stopping");
+    await pass(5_000);
+    expect(node.report()?.phase).toBe("stopped");
+    await node.show({ "placement/a": { wanted: "ended" } });
+    expect([node.supervisor.observe(), node.records.size]).toEqual([{ running: [], states: {} }, 1]);
+    await node.show({});
+    expect([node.records.size, node.seen.size, vi.getTimerCount()]).toEqual([0, 0, 0]);
+  });
+
+  it("never start what a drained node has reported stopped", async () => {
+    await node.show(placed(), { carries: false });
+    await node.restartAgent();
+    expect([node.report()?.phase, node.starts]).toEqual(["stopped", []]);
+  });
+
+  it("change nothing until they are settled; then a stray ends before its volume is used again", async () => {
+    const template = { volumes: [{ name: "data", path: "d", sizeBytes: 1, driver: "folder" }] } as const;
+    await node.show(placed(template));
+    await node.show({ "placement/b": assignmentOf(template), "volume/old": { wanted: "deleted", index: 4 } }, { settled: false });
+    await pass(60_000);
+    expect([node.runs(), node.runs("b"), node.deletedVolumes]).toEqual([true, false, []]);
+    await node.show();
+    await pass(5_000);
+    expect([node.runs(), node.starts, node.deletedVolumes]).toEqual([false, [0, 65_000], ["old"]]);
+    await node.show({ "volume/web.0.data": { wanted: "deleted", index: 5 } });
+    expect(node.deletedVolumes).toEqual(["old"]);
+    await pass(5_000);
+    expect(node.supervisor.observe().states).toEqual({ "volume/web.0.data": { deleted: 5 } });
+  });
+
+  it("stop a task on a full disk, and report that only once it is stored", async () => {
+    await node.show(placed());
+    node.disk = fails("no space");
+    await node.show(placed({}, { wanted: "stopped" }));
+    await pass(20_000);
+    expect([node.runs(), node.report()]).toMatchObject([false, { phase: "stopping", message: "no space" }]);
+    node.disk = works;
+    await pass(5_000);
+    expect(node.report()?.phase).toBe("stopped");
+  });
+
+  it("prepare a few images at a time, let plain commands pass, and abort what is stopped", async () => {
+    node.prepare = vi.fn<Runtime["prepare"]>(({ id }, signal) =>
+      id === "a" ? works() : new Promise((_, reject) => signal.addEventListener("abort", () => reject(new Error("aborted")))),
+    );
+    const images = Object.fromEntries(Array.from({ length: 9 }, (_, n) => [`placement/c${n}`, assignmentOf({ kind: "container" })]));
+    await node.show({ ...images, ...placed() });
+    expect(node.prepare).toHaveBeenCalledTimes(preparationsMax + 1);
+    const stopped = assignmentOf({}, { wanted: "stopped" });
+    await node.show({ ...images, ...placed(), "placement/c0": stopped, "placement/c8": stopped });
+    expect(["a", "c0", "c8"].map((id) => node.report(id)?.phase)).toEqual(["running", "stopped", "stopped"]);
+    expect(node.prepare).toHaveBeenCalledTimes(preparationsMax + 2);
+  });
+});
+
+describe("the restart policy", () => {
+  it("backs off up to its cap, also across restarts of the agent", async () => {
+    await node.show(placed({ restart }));
+    for (let exits = 0; exits < 4; exits++) {
+      node.exit(1);
+      await pass(100);
+      await node.restartAgent();
+      await pass(9_900);
+    }
+    expect(node.starts).toEqual([0, 1_000, 12_000, 23_000]);
+    expect(node.report()).toMatchObject({ phase: "failed", restarts: 3, exit: { code: 1 } });
+  });
+
+  it("counts anew after a steady run", async () => {
+    await node.show(placed({ restart }));
+    for (let exits = 0; exits < 5; exits++) {
+      node.exit(1);
+      await pass(1_000 + steadyMs);
+    }
+    expect(node.report()).toMatchObject({ phase: "running", restarts: 5 });
+  });
+
+  it.each([
+    ["always", 0, "restarting"],
+    ["on-failure", 0, "succeeded"],
+    ["never", 1, "failed"],
+  ] as const)("%s after code %i is %s", async (when, code, phase) => {
+    await node.show(placed({ restart: { ...restart, when } }));
+    node.exit(code);
+    await pass();
+    expect(node.report()?.phase).toBe(phase);
+  });
+
+  it("counts a start that fails after a run as a failure, and refuses only what never ran", async () => {
+    await node.show(placed({ restart }));
+    node.launch = fails("no secret");
+    node.exit(1);
+    await node.show({ ...placed({ restart }), "placement/b": assignmentOf() });
+    await pass(10_000);
+    expect([node.report()?.phase, node.report("b")?.phase]).toEqual(["failed", "refused"]);
+  });
+
+  it.each([
+    ["service", "running", 2],
+    ["job", "failed", 1],
+  ] as const)("after a power cut a %s is %s", async (type, phase, starts) => {
+    await node.show(placed({}, { type }));
+    await node.restartAgent("second");
+    expect([node.report()?.phase, node.starts.length]).toEqual([phase, starts]);
+  });
+
+  it("does not take the exit of the run before for that of a start that a crash cut off", async () => {
+    await node.show(placed());
+    await node.show(placed({}, { run: 2 }));
+    node.launch = forEver;
+    node.exit(0);
+    await pass();
+    node.launch = works;
+    await node.restartAgent();
+    expect(node.report()).toMatchObject({ phase: "running", run: 2 });
+  });
+});
+
+describe("health checks", () => {
+  const health = { type: "tcp", intervalMs: 10_000, timeoutMs: 1_000, graceMs: 0, failures: 2 } as const;
+
+  it("find the first success early, and restart after the allowed failures", async () => {
+    node.health = fails("refused");
+    await node.show(placed({ health }));
+    await pass(400);
+    expect(node.report()?.health).toBe("unknown");
+    node.health = works;
+    await pass(100);
+    expect(node.report()?.health).toBe("healthy");
+    node.health = forEver;
+    await pass(21_000);
+    expect(node.report()?.health).toBe("healthy");
+    await pass(1_000);
+    expect(node.report()).toMatchObject({ health: "unhealthy", message: "its health check failed: no answer within 1 s" });
+    await pass(6_000);
+    expect(node.report()).toMatchObject({ phase: "running", health: "unknown", restarts: 1 });
+  });
+
+  it("do not count a long run that was never healthy as steady", async () => {
+    node.health = fails("refused");
+    await node.show(placed({ restart, health: { ...health, graceMs: steadyMs } }));
+    await pass(6 * steadyMs);
+    expect(node.report()?.phase).toBe("failed");
+    expect(node.starts[1]).toBeGreaterThan(steadyMs);
+  });
+});
+
+describe("a singleton", () => {
+  const template = { singleton: true, stop: { signal: "SIGTERM", graceMs: 3_600_000 } } as const;
+
+  it("runs only under a lease, and comes back with the next", async () => {
+    await node.show(placed(template));
+    expect([node.report()?.phase, node.runs()]).toEqual(["starting", false]);
+    await node.show(undefined, { leaseUntil: leaseMs });
+    await pass(leaseMs + stopMs);
+    expect([node.report()?.phase, node.runs()]).toEqual(["restarting", false]);
+    await node.show(undefined, { leaseUntil: Date.now() + leaseMs });
+    expect(node.report()).toMatchObject({ phase: "running", restarts: 0 });
+  });
+
+  it.each([
+    ["the agent restarts", () => node.restartAgent()],
+    ["the disk hangs", async () => void (node.disk = forEver)],
+    ["the view is not settled", () => node.show(undefined, { settled: false })],
+    ["it is in a long grace", () => node.show(placed(template, { wanted: "stopped" }))],
+  ])("lasts as long as the lease, and ends in time, when %s", async (_, happen) => {
+    await node.show(placed(template), { leaseUntil: leaseMs });
+    await happen();
+    await pass(leaseMs);
+    expect(node.runs()).toBe(true);
+    await pass(stopMs - 1_000);
+    expect(node.runs()).toBe(false);
+  });
+
+  it("does not start when the lease ends while its start is being stored", async () => {
+    node.disk = () => new Promise((resolve) => setTimeout(resolve, 10_000));
+    await node.show(placed(template), { leaseUntil: leaseMs });
+    await pass(60_000);
+    expect(node.starts).toEqual([]);
+  });
+});
