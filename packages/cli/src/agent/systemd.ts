@@ -4,6 +4,7 @@ import { hash } from "node:crypto";
 import { chmodSync, existsSync, readFileSync, rmSync } from "node:fs";
 import { systemFolder } from "@aether/node/agent/folder";
 import { writeDurably } from "@aether/node/member/durable-file";
+import { agentServiceSettings } from "@aether/node/process/agent-unit";
 import { exitCodes } from "@aether/node/process/exit-codes";
 import { exit, Failure } from "../shell/failure.ts";
 import { agentCommand, type Supervisor } from "./supervisor.ts";
@@ -53,13 +54,7 @@ StartLimitIntervalSec=0
 [Service]
 ${folder === systemFolder ? "EnvironmentFile=-/etc/aether/agent.env\n" : ""}ExecStart=${command}
 SyslogIdentifier=aether-agent
-UMask=0077
-# Workloads outlive the agent, and inherit what is set here. Sandboxing would break podman, QEMU and volumes.
-Delegate=yes
-KillMode=process
-TasksMax=infinity
-# The agent holds secrets in memory.
-LimitCORE=0:infinity
+${agentServiceSettings}
 TimeoutStopSec=30
 Restart=on-failure
 RestartSec=2

@@ -21,7 +21,7 @@ import {
   listenScript,
   relabelScript,
   removeScript,
-  stateScript,
+  stateScript, stopWorkloads,
   unpackScript,
 } from "./scripts.ts";
 
@@ -153,7 +153,8 @@ export class HostInstances {
   /** Of the daemon alone. */
   async service(id: string, verb: "start" | "stop"): Promise<void> {
     const record = await this.#recordOf(id);
-    const script = `${asOwner(id)}systemctl reset-failed aetherd.service 2>/dev/null || true\nsystemctl ${verb} aetherd.service`;
+    const after = verb === "stop" ? `\n${stopWorkloads}` : "";
+    const script = `${asOwner(id)}systemctl reset-failed aetherd.service 2>/dev/null || true\nsystemctl ${verb} aetherd.service${after}`;
     await this.options.logins.run(this.hostNamed(record.host), `${verb} ${nodeOf(record)}`, script);
   }
 

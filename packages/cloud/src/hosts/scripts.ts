@@ -33,11 +33,16 @@ const isClaimedBy = (id: string): string => `grep -qsF ${quoted(`"id":${JSON.str
 export const writeFile = (path: string, mode: string, text: string): string =>
   `(umask 077; printf %s ${quoted(text)} >${path}.new); chmod ${mode} ${path}.new; sync ${path}.new; mv ${path}.new ${path}\n`;
 
+/** Workloads outlive an agent's unit. Only an agent has this folder. */
+export const stopWorkloads =
+  "[ ! -d /var/lib/aether/tasks ] || /opt/aether/bin/node /opt/aether/aetherd.js agent --data-dir /var/lib/aether --stop-workloads";
+
 const uninstallScript = `#!/bin/sh
 # Removes this machine's node with its data and keys: all that /etc/aether/installed lists.
 set -eu
 PATH="$PATH:/usr/sbin:/sbin"
 systemctl stop aetherd.service 2>/dev/null || ! systemctl is-active --quiet aetherd.service
+${stopWorkloads}
 systemctl disable --quiet --no-reload aetherd.service 2>/dev/null || true
 systemctl reset-failed aetherd.service 2>/dev/null || true
 while read -r kind name; do

@@ -1,5 +1,6 @@
 /** `aetherd agent`: from command line and environment to a running agent and its exit code. */
 import { readFileSync } from "node:fs";
+import { access } from "node:fs/promises";
 import { isIP } from "node:net";
 import { parseArgs } from "node:util";
 import { decodeText } from "@aether/core/text/decode-text";
@@ -7,6 +8,7 @@ import { systemFolder, type AgentFolder } from "../agent/folder.ts";
 import { AgentFault } from "../agent/host.ts";
 import { checkedAddresses, checkedName, checkedToken, type JoinSettings } from "../agent/join-settings.ts";
 import { AgentProcess } from "../agent/process.ts";
+import { endWork } from "../agent/resources/end-work.ts";
 import { agentFolder } from "../configuration/agent-folder.ts";
 import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
 import { LogTail } from "../process/log-tail.ts";
@@ -21,6 +23,7 @@ Examples:
 
 Options:
   --data-dir DIR      default: STATE_DIRECTORY, else ${systemFolder}
+  --stop-workloads    stop the workloads of a stopped agent, and exit
 
 Environment:
   AETHER_JOIN         members, as HOST:PORT with commas between them
@@ -42,8 +45,13 @@ Exit codes:
 
 export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv): Promise<ExitCode> {
   try {
-    if (!args.includes("--help") && !args.includes("-h")) return await runAgent(agentFolder(folderOf(args, env)), env);
-    process.stdout.write(usage);
+    if (args.includes("--help") || args.includes("-h")) process.stdout.write(usage);
+    else {
+      const folder = agentFolder(folderOf(args, env));
+      if (!args.includes("--stop-workloads")) return await runAgent(folder, env);
+      await access(folder.path);
+      await folder.locked(() => endWork(folder, "halt"));
+    }
     return exitCodes.done;
   } catch (error) {
     if (error instanceof AgentFault) return refuse(error, error.kind === "in-use" ? exitCodes.inUse : exitCodes.usage);
@@ -75,12 +83,12 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv): Promise<Ex
 
 function folderOf(args: readonly string[], env: NodeJS.ProcessEnv): string {
   try {
-    const { values } = parseArgs({ args: [...args], options: { "data-dir": { type: "string" } } });
+    const { values } = parseArgs({ args: [...args], options: { "data-dir": { type: "string" }, "stop-workloads": { type: "boolean" } } });
     if (values["data-dir"] !== "") return values["data-dir"] ?? given(env["STATE_DIRECTORY"]?.split(":")[0]) ?? systemFolder;
   } catch {
     // The parser's message would repeat the argument, which may be a token.
   }
-  throw new AgentFault("configuration", "the only option is --data-dir DIR", "see aetherd agent --help");
+  throw new AgentFault("configuration", "the only options are --data-dir DIR and --stop-workloads", "see aetherd agent --help");
 }
 
 function joinSettings(folder: AgentFolder, addresses: readonly string[], env: NodeJS.ProcessEnv): JoinSettings {

@@ -1,5 +1,6 @@
 /** What runs on a new machine before aetherd does: a script of POSIX sh and a unit of systemd. */
 import { quoted } from "@aether/core/text/shell-quote";
+import { agentServiceSettings } from "../process/agent-unit.ts";
 import { finalExitCodes } from "../process/exit-codes.ts";
 import { daemonNodeOptions } from "../process/node-options.ts";
 import type { JoinFileVersion } from "./join-file.ts";
@@ -125,10 +126,11 @@ export const aetherdLine = (nodeOptions: readonly string[]): string =>
 
 function startLine(nodeOptions: readonly string[], as: StartAs): string {
   if (as === "any-release") return `/bin/sh ${paths.script} run\nSyslogIdentifier=aetherd`;
-  // An agent's environment file stays root's, because ExecStartPre runs as root with it.
   if (as === "agent") return `${aetherdLine(nodeOptions)} agent\nEnvironmentFile=${paths.agentEnvironment}`;
   return `${aetherdLine(nodeOptions)} ${joinFileNames[as].option} ${joinFileNames[as].path}`;
 }
+
+const memberSandbox = "NoNewPrivileges=yes\nProtectSystem=full\nProtectHome=yes\nPrivateTmp=yes";
 
 export const unit = (nodeOptions: readonly string[], as: StartAs = 1): string => `[Unit]
 Description=Aether node
@@ -136,7 +138,7 @@ Wants=network-online.target
 After=network-online.target
 
 [Service]
-User=aether
+User=${as === "agent" ? "root" : "aether"}
 ExecStartPre=+/bin/sh ${paths.script} bundle
 ExecStart=${startLine(nodeOptions, as)}
 StateDirectory=aether
@@ -147,10 +149,7 @@ Restart=on-failure
 RestartSec=2
 RestartPreventExitStatus=${finalExitCodes.join(" ")}
 LimitNOFILE=65536
-NoNewPrivileges=yes
-ProtectSystem=full
-ProtectHome=yes
-PrivateTmp=yes
+${as === "agent" ? agentServiceSettings : memberSandbox}
 
 [Install]
 WantedBy=multi-user.target

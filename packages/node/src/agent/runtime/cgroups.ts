@@ -86,7 +86,7 @@ function delegatedService(dataDir: string): string | null {
   const properties = ["Description=Aether workloads", "Type=exec", "Delegate=yes", "TasksMax=infinity"];
   // At a shutdown the agent ends first, or it would take the end of its workloads for their own.
   const ownUnit = /([\w.-]+\.service)$/m.exec(textIn("/proc/self/cgroup"))?.[1];
-  if (ownUnit?.startsWith("aether-agent") === true) properties.push(`Before=${ownUnit}`, "After=network.target");
+  if (ownUnit?.startsWith("aether") === true) properties.push(`Before=${ownUnit}`, "After=network.target");
   const options = [...properties, `CPUWeight=${weight}`, `IOWeight=${weight}`].map((one) => `--property=${one}`);
   if (!existsSync(cgroup))
     spawnSync("systemd-run", ["--collect", `--unit=${nameOf(dataDir)}`, ...options, "sleep", "infinity"], { timeout: 10_000 });
