@@ -52,7 +52,7 @@ describe("the workloads of a local cluster", { timeout: 200_000 }, () => {
 
   it("end when their node is revoked", async () => {
     const { remains } = taskOn("a1");
-    await aether("node", "revoke", "a1", "--reason", "stolen", "--yes");
+    await aether("node", "revoke", "a1");
     await expect.poll(remains, patiently).toEqual([]);
   });
 

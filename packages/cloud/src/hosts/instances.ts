@@ -21,7 +21,8 @@ import {
   listenScript,
   relabelScript,
   removeScript,
-  stateScript, stopWorkloads,
+  stateScript,
+  stopWorkloads,
   unpackScript,
 } from "./scripts.ts";
 
@@ -150,7 +151,7 @@ export class HostInstances {
     if (host.login !== null) await this.service(id, "start");
   }
 
-  /** Of the daemon alone. */
+  /** Of the daemon and its workloads, not of the machine. */
   async service(id: string, verb: "start" | "stop"): Promise<void> {
     const record = await this.#recordOf(id);
     const after = verb === "stop" ? `\n${stopWorkloads}` : "";

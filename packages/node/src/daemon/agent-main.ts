@@ -83,7 +83,10 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv): Promise<Ex
 
 function folderOf(args: readonly string[], env: NodeJS.ProcessEnv): string {
   try {
-    const { values } = parseArgs({ args: [...args], options: { "data-dir": { type: "string" }, "stop-workloads": { type: "boolean" } } });
+    const { values } = parseArgs({
+      args: [...args],
+      options: { "data-dir": { type: "string" }, "stop-workloads": { type: "boolean" } },
+    });
     if (values["data-dir"] !== "") return values["data-dir"] ?? given(env["STATE_DIRECTORY"]?.split(":")[0]) ?? systemFolder;
   } catch {
     // The parser's message would repeat the argument, which may be a token.

@@ -13,7 +13,11 @@ describe("an offer", () => {
   });
 
   it("keeps unknown what cannot be read", () => {
-    const supplies = [memorySupply("MemTotal: 1000 kB\n", 0), cpuSupply(start, start, 0), diskSupply({ bsize: 1, blocks: 0, bfree: 0, bavail: 0 }, 0)];
+    const supplies = [
+      memorySupply("MemTotal: 1000 kB\n", 0),
+      cpuSupply(start, start, 0),
+      diskSupply({ bsize: 1, blocks: 0, bfree: 0, bavail: 0 }, 0),
+    ];
     expect(supplies).toEqual(["unknown", "unknown", "unknown"]);
     const wear = [{ device: "sda", usedPercent: "unknown", failing: false }] as const;
     expect(conditionOf({ temperatures: [], wear })).toEqual({ thermalMargin: "unknown", wear: "unknown" });

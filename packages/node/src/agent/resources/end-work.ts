@@ -24,8 +24,9 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
     if (how !== "halt") await runtime.remove(task);
   };
   const { records } = await store.load(kill);
-  const ends = records.map((record) => end(record).finally(() => kill(record.id)));
+  const ends = records.map((record) => end(record));
   await Promise.allSettled(ends);
+  await Promise.all(records.map(({ id }) => kill(id)));
   endService(folder.path);
   await Promise.all(ends);
   if (how !== "halt") for (const path of [store.path, join(folder.path, "artifacts")].filter(existsSync)) await removeTree(path);

@@ -48,7 +48,7 @@ export class TaskStore {
   async save(record: TaskRecord): Promise<void> {
     const isNew = (await mkdir(join(this.path, record.id), { recursive: true, mode: 0o700 })) !== undefined;
     await this.#folder.save(join("tasks", record.id, recordName), record);
-    if (isNew) await open(this.path).then((parent) => parent.sync().finally(() => parent.close()));
+    if (isNew) await open(this.path).then((parent) => parent.sync().finally(() => void parent.close()));
   }
 
   /** Leaves the record and the log. */

@@ -23,7 +23,12 @@ afterEach(() => disposeTask(task));
 const file = (name: string): string => join(task.folder, name);
 const output = (): string => textIn(file("output.log"));
 const firstOutput = (): Promise<string> => vi.waitUntil(output, { timeout: 20_000, interval: 10 });
-const programOf = (script: string, environment = {}) => ({ command: ["sh", "-c", script], environment, cwd: task.folder, limits });
+const programOf = (script: string, environment = {}) => ({
+  command: ["sh", "-c", script],
+  environment,
+  cwd: task.folder,
+  limits,
+});
 const start = (script: string, environment = {}): Promise<void> => launcher.start(task, programOf(script, environment));
 const exit = () => launcher.observe(task).then((seen) => (seen.state === "running" ? seen.exited : "exit" in seen && seen.exit));
 
@@ -52,7 +57,10 @@ it("limits are set or reported, and nothing is left of a program that ignores it
   const child = processOf(Number(await firstOutput()));
   const paths = [...launcher.locate(task).cgroups, launcher.runFolder(task)];
   const has = (name: string, value: number) => paths.some((path) => Number.parseInt(textIn(join(path, name)), 10) === value);
-  const unenforced = [has("cpu.max", 150_000) || has("cpu.cfs_quota_us", 150_000) ? [] : "cpu", has("memory.max", 2 ** 28) ? [] : "memory"].flat();
+  const unenforced = [
+    has("cpu.max", 150_000) || has("cpu.cfs_quota_us", 150_000) ? [] : "cpu",
+    has("memory.max", 2 ** 28) ? [] : "memory",
+  ].flat();
   expect(await launcher.observe(task)).toMatchObject({ unenforced });
   await launcher.stop(task, "SIGTERM", 50);
   await launcher.remove(task);
@@ -74,7 +82,9 @@ it("a program without cgroups outlives a killed agent, holds none of its descrip
     await new Launcher("/").start(...${JSON.stringify([task, programOf("sleep 60 & echo $!; wait")])});
     process.kill(process.pid, "SIGKILL");`;
   const lock = openSync(file("lock"), "w");
-  const { signal } = spawnSync(process.execPath, ["-e", agent], { stdio: [...Array.from({ length: 60 }, () => "ignore" as const), lock] });
+  const { signal } = spawnSync(process.execPath, ["-e", agent], {
+    stdio: [...Array.from({ length: 60 }, () => "ignore" as const), lock],
+  });
   closeSync(lock);
   const child = processOf(Number(await firstOutput()));
   const descriptors = `/proc/${launcher.locate(task).pid}/fd`;
@@ -100,5 +110,8 @@ it.each(["boot", "start time"])("a process with the same pid and another %s is l
   writeFileSync(join(other.folder, "launch.json"), JSON.stringify(launch));
   writeFileSync(join(other.folder, "pid"), (what === "boot" ? stat : stat.with(21, "1")).join(" "));
   await launcher.remove(other);
-  expect([await launcher.observe(other), await launcher.observe(task)]).toMatchObject([{ exit: unknownExit }, { state: "running" }]);
+  expect([await launcher.observe(other), await launcher.observe(task)]).toMatchObject([
+    { exit: unknownExit },
+    { state: "running" },
+  ]);
 });

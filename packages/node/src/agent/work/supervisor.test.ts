@@ -59,7 +59,11 @@ class Node {
       start: async ({ id }) => {
         await this.launch();
         this.starts.push(Date.now());
-        this.seen.set(id, { state: "running", exited: new Promise((resolve) => this.#exits.set(id, resolve)), unenforced: ["memory"] });
+        this.seen.set(id, {
+          state: "running",
+          exited: new Promise((resolve) => this.#exits.set(id, resolve)),
+          unenforced: ["memory"],
+        });
       },
       observe: async ({ id }) => this.seen.get(id) ?? { state: "absent" },
       stop: async ({ id }, graceMs) => {
@@ -79,7 +83,15 @@ class Node {
         saveLease: (until) => (this.#leaseUntil = until),
       },
       resources: {
-        acquire: async (id, assignment) => ({ ...assignment, id, folder: id, host: "10.0.0.7", ports: {}, artifacts: {}, volumes: {} }),
+        acquire: async (id, assignment) => ({
+          ...assignment,
+          id,
+          folder: id,
+          host: "10.0.0.7",
+          ports: {},
+          artifacts: {},
+          volumes: {},
+        }),
         renew: async (task) => task,
         inputsOf: async () => noInputs,
         release: works,
@@ -157,7 +169,9 @@ describe("orders", () => {
     node.prepare = vi.fn<Runtime["prepare"]>(({ id }, signal) =>
       id === "a" ? works() : new Promise((_, reject) => signal.addEventListener("abort", () => reject(new Error("aborted")))),
     );
-    const images = Object.fromEntries(Array.from({ length: 9 }, (_, n) => [`placement/c${n}`, assignmentOf({ kind: "container" })]));
+    const images = Object.fromEntries(
+      Array.from({ length: 9 }, (_, n) => [`placement/c${n}`, assignmentOf({ kind: "container" })]),
+    );
     await node.show({ ...images, ...placed() });
     expect(node.prepare).toHaveBeenCalledTimes(preparationsMax + 1);
     const stopped = assignmentOf({}, { wanted: "stopped" });
