@@ -46,9 +46,10 @@ export class TaskStore {
   }
 
   async save(record: TaskRecord): Promise<void> {
-    const isNew = (await mkdir(join(this.path, record.id), { recursive: true, mode: 0o700 })) !== undefined;
-    await this.#folder.save(join("tasks", record.id, recordName), record);
-    if (isNew) await open(this.path).then((parent) => parent.sync().finally(() => void parent.close()));
+    await mkdir(join(this.path, record.id), { recursive: true, mode: 0o700 });
+    // The task's folder may be new.
+    const synced = open(this.path).then((parent) => parent.sync().finally(() => void parent.close()));
+    await Promise.all([this.#folder.save(join("tasks", record.id, recordName), record), synced]);
   }
 
   /** Leaves the record and the log. */

@@ -29,7 +29,7 @@ export class ProcessRuntime implements Runtime {
 
   async prepare(task: Task): Promise<void> {
     const { artifact, volumes } = task.template;
-    await mkdir(workFolderOf(task), { recursive: true });
+    await mkdir(workFolderOf(task), { recursive: true, mode: 0o700 });
     for (const { name, path } of volumes) await symlink(task.volumes[name]?.path ?? "", await vacated(task, path));
     // A copy, because the workload could change the cache through a link.
     if (artifact !== undefined)

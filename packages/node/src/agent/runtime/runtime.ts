@@ -3,7 +3,7 @@ import type { Readable, Writable } from "node:stream";
 import type { Assignment } from "@aether/core/placement/assignment";
 import type { Exit, PlacementReport } from "@aether/core/placement/report";
 
-/** A placement on this node. It is JSON, holds no secret, and is stored before `prepare`. */
+/** A placement on this node. It is JSON, holds no secret, and is stored before `prepare`; a plain command before `start`. */
 export interface Task extends Assignment {
   readonly id: string;
   /** Its own. The supervisor makes and deletes it. Too long for the path of a Unix socket. */

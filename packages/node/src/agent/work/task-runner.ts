@@ -112,14 +112,17 @@ export class TaskRunner {
 
   async #prepare(assignment: Assignment): Promise<void> {
     const { signal } = (this.#preparing = new AbortController());
+    // A plain command has nothing to load or to undo, so it waits neither behind images nor for the disk.
+    const isPlain = assignment.template.kind === "process" && assignment.template.artifact === undefined;
     const prepare = async (): Promise<void> => {
       const task = await this.#p.resources.acquire(this.#record.id, assignment, signal);
-      await this.#save({ task }, { run: task.run });
+      this.#record = { ...this.#record, task };
+      this.#tell({ run: task.run });
+      if (!isPlain) await this.#save({});
       await (await this.#p.runtimeOf(task)).prepare(task, signal);
       this.#record = { ...this.#record, stage: "idle" };
+      this.#isDue = true;
     };
-    // A plain command has nothing to load, and does not wait behind images.
-    const isPlain = assignment.template.kind === "process" && assignment.template.artifact === undefined;
     try {
       await (isPlain ? this.#node.starts : this.#node.preparations).run(prepare, signal);
     } catch (error) {
