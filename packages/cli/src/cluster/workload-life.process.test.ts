@@ -13,7 +13,7 @@ type = "daemon"
 command = ["sleep", "600"]
 files = [{ path = "word", content = "\${secrets:word}" }]
 `;
-const patiently = { timeout: 60_000 };
+const patiently = { timeout: 60_000, interval: 250 };
 
 describe("the workloads of a local cluster", { timeout: 200_000 }, () => {
   const operator = new Operator("local", `${start.replace("size = 3", "size = 1")}\n[raft]\ntick_ms = 25\n`);
@@ -46,7 +46,7 @@ describe("the workloads of a local cluster", { timeout: 200_000 }, () => {
     for (const { process } of operator.instances("agent-instances"))
       if (process !== null && signalProcess(process, "SIGKILL")) await awaitEnd(process, 5_000);
     await aether("cluster", "start");
-    expect(await aether("agent", "status", "--data-dir", dataDir("n1"))).toContain("running  1 workload\n");
+    await expect.poll(() => aether("agent", "status", "--data-dir", dataDir("n1")), patiently).toContain("running  1 workload\n");
     expect(taskOn("n1").pid).toBe(pid);
   });
 

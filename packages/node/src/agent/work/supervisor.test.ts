@@ -301,7 +301,7 @@ describe("a singleton", () => {
   });
 
   it("does not start when the lease ends while its start is being stored", async () => {
-    node.disk = () => new Promise((resolve) => setTimeout(resolve, 10_000));
+    node.disk = () => new Promise((resolve) => setTimeout(resolve, leaseMs));
     await node.show(placed(template), { leaseUntil: leaseMs });
     await pass(60_000);
     expect(node.starts).toEqual([]);
