@@ -1,0 +1,32 @@
+/** podman's networks: an isolated one with NAT for each tenant, and one on the bridge of each VLAN. They are never removed. */
+import type { Task } from "../runtime.ts";
+import { tolerate } from "../tool.ts";
+import { tenantBridge } from "../vlan.ts";
+import { podman } from "./podman.ts";
+
+export class Networks {
+  readonly #made = new Set<string>();
+
+  /** Makes what is missing, and resolves with the options of `podman run`. */
+  async options({ tenant, vlan }: Pick<Task, "tenant" | "vlan">): Promise<readonly string[]> {
+    const bridge = await tenantBridge(vlan);
+    // Without root each container has a network stack of its own in user space.
+    if (process.getuid?.() !== 0) return [];
+    const nat = await this.#make(tenant === null ? "aether" : `aether.${tenant}`, "--opt=isolate=true", "--disable-dns");
+    if (bridge === null) return [`--network=${nat}`];
+    const tagged = await this.#make(`aether-vlan${vlan}`, "--driver=macvlan", `--opt=parent=${bridge}`, "--ipam-driver=none");
+    // Like a machine, the container sets its own address in the VLAN.
+    return [`--network=${nat}:interface_name=eth0`, `--network=${tagged}:interface_name=eth1`, "--cap-add=NET_ADMIN,NET_RAW"];
+  }
+
+  /** After a failed start: somebody may have pruned them. */
+  forget(): void {
+    this.#made.clear();
+  }
+
+  async #make(name: string, ...options: readonly string[]): Promise<string> {
+    if (!this.#made.has(name)) await podman("network", "create", ...options, name).catch(tolerate(/already exists/));
+    this.#made.add(name);
+    return name;
+  }
+}

@@ -1,0 +1,56 @@
+/** Command lines of podman, after podman-run(1) of version 4.3. */
+import { hash } from "node:crypto";
+import { readdirSync } from "node:fs";
+import { isIPv6 } from "node:net";
+import type { Limits } from "../cgroups.ts";
+import type { Inputs, Task } from "../runtime.ts";
+import { runTool } from "../tool.ts";
+
+export const podman = (...words: readonly string[]): Promise<string> => runTool("podman", words);
+
+/** Agents on one computer share podman. */
+export const containerName = ({ id, folder }: Pick<Task, "id" | "folder">): string =>
+  `aether-${id}-${hash("sha256", folder).slice(0, 6)}`;
+
+/** Output, health checks, proxies and images are the agent's business. */
+export const commonOptions = ["--replace", "--log-driver=none", "--no-healthcheck", "--http-proxy=false", "--sdnotify=ignore"];
+
+/** `split` puts the container below the task's cgroup, which outlives it and counts its OOM kills. podman itself is outside the limits. */
+export function limitOptions(limits: Limits | null): readonly string[] {
+  if (limits === null) return ["--cgroups=disabled"];
+  const { cpuMillis, memoryBytes } = limits;
+  return [
+    "--cgroups=split",
+    "--pids-limit=8192",
+    "--cgroup-conf=memory.oom.group=1",
+    ...(cpuMillis === 0 ? [] : [`--cpus=${Math.max(10, cpuMillis) / 1_000}`]),
+    ...(memoryBytes === 0 ? [] : [`--memory=${memoryBytes}`, `--memory-swap=${memoryBytes}`]),
+  ];
+}
+
+export function taskOptions(task: Task, { files }: Inputs): readonly string[] {
+  const { command, ports, volumes, mounts } = task.template;
+  const host = isIPv6(task.host) ? `[${task.host}]` : task.host;
+  return [
+    "--pull=never",
+    `--hostname=${task.workload}-${task.slot}`,
+    ...(command.length === 0 ? [] : [`--entrypoint=${JSON.stringify(command)}`]),
+    ...ports.map(({ name, to, protocol }) => {
+      const port = task.ports[name];
+      return `--publish=${host}:${port}:${to ?? port}/${protocol === "udp" ? "udp" : "tcp"}`;
+    }),
+    ...files.map(({ source, path }) => bind(source, path, "ro=true", "relabel=private", "U=true")),
+    ...volumes.map(({ name, path }) => {
+      const source = task.volumes[name]?.path ?? "";
+      // U gives it to the image's user. Once it holds data, the container has chosen the owners.
+      return bind(source, path, "relabel=private", ...(readdirSync(source).length === 0 ? ["U=true"] : []));
+    }),
+    ...mounts.map(({ source, path, readOnly }) => bind(source, path, `ro=${readOnly}`)),
+  ];
+}
+
+/** podman reads the value as one line of CSV. */
+function bind(source: string, path: string, ...options: readonly string[]): string {
+  const places = [`source=${source}`, `target=${path.startsWith("/") ? "" : "/"}${path}`];
+  return ["--mount=type=bind", ...places.map((field) => `"${field.replaceAll('"', '""')}"`), ...options].join(",");
+}

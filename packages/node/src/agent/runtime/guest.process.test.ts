@@ -1,0 +1,47 @@
+/** The runtimes on a kernel of their own. Each story is a new process, like an agent after a restart, and builds on those before it. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, it } from "vitest";
+import { bootGuest, guestObstacle, type Guest } from "../../testing/guest/guest.ts";
+import { buildExampleImage, hasRegistry, pushArchive, startRegistry, type ImageRegistry } from "../../testing/image-registry.ts";
+import type { Story } from "./testing/in-guest/stories.ts";
+
+const stories: Record<Story, string> = {
+  processLimits: "a process is throttled, and killed as out of memory",
+  probe: "the probe names what podman lacks, and passes once a container has run",
+  serve: "a container from an archive answers at its port, with no secret in a command line",
+  exec: "commands and terminals in it see its variables, limits, files and mounts",
+  stop: "it stops on its signal, and leaves only its volume",
+  oom: "running out of memory is told from a kill after the grace",
+  killed: "a container ends with a podman that is killed, and starts again",
+  unusedImages: "an exit code waits for the next agent, and an image goes an hour after its last use",
+  registry: "an image is pulled by its digest, and again after somebody has removed it",
+  refusals: "a file that is no image and a missing program are named",
+  vlans: "tenants reach their own VLAN only, also after a neighbour is removed",
+  lvm: "LVM volumes are limited, grow, come back and start blank",
+  zfs: "ZFS datasets are limited, grow and come back",
+};
+
+describe.skipIf(guestObstacle() !== null || !hasRegistry())("in a Debian guest", { timeout: 660_000 }, () => {
+  let folder: string;
+  let registry: ImageRegistry | undefined;
+  let guest: Guest | undefined;
+
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), "aether-guest-"));
+    buildExampleImage(join(folder, "image.tar"));
+    registry = await startRegistry(folder);
+    const { latest } = await pushArchive(registry, "web", join(folder, "image.tar"));
+    writeFileSync(join(folder, "reference"), `${registry.host}/web@${latest}`);
+    guest = await bootGuest({ folder, programs: [join(import.meta.dirname, "testing/in-guest/stories.ts")], ports: [registry.port] });
+  }, 900_000);
+
+  afterAll(async () => {
+    await guest?.close();
+    await registry?.close();
+    rmSync(folder, { recursive: true });
+  });
+
+  for (const [story, title] of Object.entries(stories)) it(title, () => guest!.run(`node stories.mjs ${story}`));
+});

@@ -1,0 +1,13 @@
+/** `node stories.mjs NAME` in the test guest. guest.process.test.ts says what each story shows. */
+import * as containers from "./containers.ts";
+import { lvm, zfs } from "./disks.ts";
+import { processLimits } from "./process-limits.ts";
+import { vlans } from "./vlans.ts";
+
+const stories = { ...containers, lvm, zfs, processLimits, vlans };
+export type Story = keyof typeof stories;
+
+// The launcher does not keep a process alive.
+setInterval(() => undefined, 60_000);
+await stories[process.argv[2] as Story]();
+process.exit(0);
