@@ -1,0 +1,67 @@
+/** `npm run container-guest`: an agent in the test guest joins a local cluster and runs fixtures/workloads/container.toml. */
+import assert from "node:assert/strict";
+import { appendFileSync, cpSync } from "node:fs";
+import { join } from "node:path";
+import { bootGuest, guestObstacle, type Guest } from "@aether/node/testing/guest/guest";
+import { buildExampleImage } from "@aether/node/testing/image-registry";
+import { waitFor } from "../shell/wait.ts";
+import { Operator } from "./operator.ts";
+
+const obstacle = guestObstacle();
+if (obstacle !== null) throw new Error(`no guest on this computer: ${obstacle}`);
+
+const root = join(import.meta.dirname, "../../../..");
+const operator = new Operator("containers", '[cluster]\nname = "{name}"\nprovider = "local"\nsize = 1\n');
+const [spec, folder] = [join(operator.folder, "container.toml"), join(operator.folder, "guest")];
+
+async function aether(...words: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await operator.run(...words);
+  process.stdout.write(`\n$ aether ${words.join(" ")}\n${stderr}${stdout}`);
+  assert.equal(code, 0);
+  return stdout;
+}
+
+async function exercise(guest: Guest, settings: string): Promise<void> {
+  const startAgent = () => guest.run(`${settings} setsid node aetherd.mjs agent >>agent.log 2>&1 & echo $! >agent.pid`);
+  const until = (what: string, holds: () => Promise<boolean>) =>
+    waitFor({ what, withinMs: 200_000, everyMs: 3_000 }, async () => ((await holds()) ? { ready: true } : { waiting: "not yet" }));
+  await guest.run("truncate -s 256M /tmp/lvm; vgcreate data $(losetup --find --show /tmp/lvm)");
+  await startAgent();
+  const url = (await aether("run", spec)).match(/http:\S+/g)?.at(-1);
+  assert.match(await guest.run(`wget -qO- ${url}`), /Hello from a container/);
+  assert.match(await aether("logs", "container"), /response:200/);
+  await aether("exec", "container", "--", "touch", "/tmp/same");
+
+  await guest.run("kill -9 $(cat agent.pid); sleep 1");
+  assert.match(await guest.run(`wget -qO- ${url}`), /Hello from a container/);
+  await startAgent();
+  await until("the container is found again", async () => (await operator.run("exec", "container", "--", "ls", "/tmp/same")).code === 0);
+
+  appendFileSync(spec, '\n[[volumes]]\nname = "data"\npath = "/data"\nsize = "16MiB"\ndriver = "lvm"\n');
+  await aether("run", spec);
+  await aether("cp", spec, "container:/data/copy");
+  await guest.run("grep lvm /run/aether-lvm/data/container.0.data/data/copy");
+  await aether("workload", "show", "container");
+  await aether("workload", "remove", "container", "--purge", "--volumes", "--yes");
+  await until("container and volume are gone", async () => (await guest.run("podman ps -aq; lvs --noheadings")) === "");
+}
+
+try {
+  cpSync(join(root, "fixtures/workloads/container.toml"), spec);
+  buildExampleImage(join(operator.folder, "container.tar"));
+  cpSync(join(root, "packages/node/dist/aetherd.js"), join(folder, "aetherd.mjs"));
+  await aether("cluster", "bootstrap", "--config", operator.file);
+  const { token, addresses } = await operator.json<{ token: string; addresses: string[] }>("agent", "token", "create");
+  const guest = await bootGuest({ folder, ports: addresses.map((address) => Number(address.split(":")[1])) });
+  try {
+    await exercise(guest, `AETHER_JOIN=${addresses.join(",")} AETHER_TOKEN=${token} AETHER_LVM=data`);
+    process.stdout.write("\npassed\n");
+  } catch (error) {
+    process.stdout.write(await guest.run("tail -n 40 agent.log"));
+    throw error;
+  } finally {
+    await guest.close();
+  }
+} finally {
+  await operator.dispose();
+}
