@@ -11,7 +11,7 @@ const obstacle = guestObstacle();
 if (obstacle !== null) throw new Error(`no guest on this computer: ${obstacle}`);
 
 const root = join(import.meta.dirname, "../../../..");
-const operator = new Operator("containers", '[cluster]\nname = "{name}"\nprovider = "local"\nsize = 1\n');
+const operator = new Operator("containers", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
 const [spec, folder] = [join(operator.folder, "container.toml"), join(operator.folder, "guest")];
 
 async function aether(...words: readonly string[]): Promise<string> {

@@ -12,7 +12,6 @@ export class ToolError extends Error {
 }
 
 interface ToolOptions {
-  readonly input?: string;
   readonly cwd?: string;
   readonly signal?: AbortSignal;
   readonly timeout?: number;
@@ -26,7 +25,7 @@ export const toolEnvironment = (): Record<string, string> => ({
 });
 
 /** Resolves with its output, trimmed. */
-export function runTool(program: string, words: readonly string[], { input, ...options }: ToolOptions = {}): Promise<string> {
+export function runTool(program: string, words: readonly string[], options: ToolOptions = {}): Promise<string> {
   return new Promise((resolve, reject) => {
     const settings = { env: toolEnvironment(), timeout: 300_000, killSignal: "SIGKILL", ...options } as const;
     const child = execFile(program, words, settings, (error, stdout, stderr) => {
@@ -35,7 +34,7 @@ export function runTool(program: string, words: readonly string[], { input, ...o
       const why = error.killed ? "it took too long" : lastWords(stderr) || `it ended with ${error.code ?? error.signal}`;
       reject(new ToolError(`${program} failed: ${why}`, typeof error.code === "number" ? error.code : null));
     });
-    child.stdin?.on("error", () => {}).end(input);
+    child.stdin?.destroy();
   });
 }
 

@@ -3,7 +3,7 @@ import { appendFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { textIn } from "../../telemetry/reading.ts";
 import type { Inputs, Task } from "../runtime.ts";
-import { runTool, tolerate } from "../tool.ts";
+import { tolerate } from "../tool.ts";
 import { containerName, podman } from "./podman.ts";
 
 /** podman reads lines of up to 64 KiB. */
@@ -25,7 +25,8 @@ export async function environmentOptions(task: Task, { environment }: Inputs, fi
     // A secret's name has at most 64 characters.
     const secret = `aether-${containerName(task).slice(-15)}-${options.length}`;
     await appendFile(secretList(task), `${secret}\n`);
-    await runTool("podman", ["secret", "create", secret, "-"], { input: value });
+    await writeFile(file, value, { mode: 0o600 });
+    await podman("secret", "create", secret, file);
     options.push(`--secret=${secret},type=env,target=${name}`);
   }
   await writeFile(file, lines.join(""), { mode: 0o600 });

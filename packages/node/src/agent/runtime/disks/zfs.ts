@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Disk, DiskDriver } from "../runtime.ts";
-import { obstacleOf, runTool } from "../tool.ts";
+import { obstacleOf, runTool, tolerate } from "../tool.ts";
 import { checkType, wholeMiB } from "./shape.ts";
 
 const zfs = (...words: readonly string[]) => runTool("zfs", words);
@@ -41,7 +41,14 @@ export class ZfsDriver implements DiskDriver {
   /** With its snapshots. ZFS refuses while one of them has a clone. */
   async delete(id: string): Promise<void> {
     const dataset = `${this.#parent}/${id}`;
-    if ((await this.#children()).includes(dataset)) await zfs("destroy", "-r", dataset);
+    if (!(await this.#children()).includes(dataset)) return;
+    const destroy = () => zfs("destroy", "-r", dataset);
+    // It stays busy for a moment after its last user has gone.
+    for (let tries = 0; tries < 20; tries += 1) {
+      if ((await destroy().catch(tolerate(/is busy/))) !== null) return;
+      await sleep(500);
+    }
+    await destroy();
   }
 
   /** Fails while the pool is not imported, so that its volumes do not count as deleted. */
