@@ -6,7 +6,13 @@ import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { buildExampleImage, hasRegistry, pushArchive, startRegistry, type ImageRegistry } from "@aether/node/testing/image-registry";
+import {
+  buildExampleImage,
+  hasRegistry,
+  pushArchive,
+  startRegistry,
+  type ImageRegistry,
+} from "@aether/node/testing/image-registry";
 import { SignJWT } from "jose";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { pinImage } from "./pin-image.ts";
@@ -52,10 +58,18 @@ describe("an image's name", () => {
     ["[::1]:5000/web", "[::1]:5000", "web", "latest"],
   ])("%s is completed", (text, host, repository, tag) => expect(parseReference(text)).toEqual({ host, repository, tag }));
 
-  it.each(["", "Web", "web:", "-web", "a/../b", "web?x", "web@sha256:12", "https://a.example/b", "a:99999/b", "u:hidden@a.example/b"])(
-    "%j is refused",
-    (text) => expect(() => parseReference(text)).toThrow(/^(?!.*hidden).* is not the name of an image/),
-  );
+  it.each([
+    "",
+    "Web",
+    "web:",
+    "-web",
+    "a/../b",
+    "web?x",
+    "web@sha256:12",
+    "https://a.example/b",
+    "a:99999/b",
+    "u:hidden@a.example/b",
+  ])("%j is refused", (text) => expect(() => parseReference(text)).toThrow(/^(?!.*hidden).* is not the name of an image/));
 });
 
 describe.skipIf(!hasRegistry())("pinning at docker-registry", () => {

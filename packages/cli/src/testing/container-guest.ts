@@ -1,4 +1,4 @@
-/** `npm run container-guest`: an agent in the test guest joins a local cluster and runs fixtures/workloads/container.toml. */
+/** `npm run container-guest [-- --rootless]`: an agent in the test guest joins a local cluster and runs fixtures/workloads/container.toml. */
 import assert from "node:assert/strict";
 import { appendFileSync, cpSync } from "node:fs";
 import { join } from "node:path";
@@ -10,6 +10,13 @@ import { Operator } from "./operator.ts";
 const obstacle = guestObstacle();
 if (obstacle !== null) throw new Error(`no guest on this computer: ${obstacle}`);
 
+const { asUser, driver, volumes } = process.argv.includes("--rootless")
+  ? {
+      asUser: "HOME=/home/user setpriv --reuid 1000 --regid 1000 --clear-groups",
+      driver: "folder",
+      volumes: "/home/user/agent/volumes",
+    }
+  : { asUser: "", driver: "lvm", volumes: "/run/aether-lvm/data" };
 const root = join(import.meta.dirname, "../../../..");
 const operator = new Operator("containers", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
 const [spec, folder] = [join(operator.folder, "container.toml"), join(operator.folder, "guest")];
@@ -22,9 +29,14 @@ async function aether(...words: readonly string[]): Promise<string> {
 }
 
 async function exercise(guest: Guest, settings: string): Promise<void> {
-  const startAgent = () => guest.run(`${settings} setsid node aetherd.mjs agent >>agent.log 2>&1 & echo $! >agent.pid`);
+  const startAgent = () =>
+    guest.run(
+      `${settings} ${asUser} setsid node aetherd.mjs agent --data-dir /home/user/agent >>agent.log 2>&1 & echo $! >agent.pid`,
+    );
   const until = (what: string, holds: () => Promise<boolean>) =>
-    waitFor({ what, withinMs: 200_000, everyMs: 3_000 }, async () => ((await holds()) ? { ready: true } : { waiting: "not yet" }));
+    waitFor({ what, withinMs: 200_000, everyMs: 3_000 }, async () =>
+      (await holds()) ? { ready: true } : { waiting: "not yet" },
+    );
   await guest.run("truncate -s 256M /tmp/lvm; vgcreate data $(losetup --find --show /tmp/lvm)");
   await startAgent();
   const url = (await aether("run", spec)).match(/http:\S+/g)?.at(-1);
@@ -35,15 +47,22 @@ async function exercise(guest: Guest, settings: string): Promise<void> {
   await guest.run("kill -9 $(cat agent.pid); sleep 1");
   assert.match(await guest.run(`wget -qO- ${url}`), /Hello from a container/);
   await startAgent();
-  await until("the container is found again", async () => (await operator.run("exec", "container", "--", "ls", "/tmp/same")).code === 0);
+  await until(
+    "the container is found again",
+    async () => (await operator.run("exec", "container", "--", "ls", "/tmp/same")).code === 0,
+  );
 
-  appendFileSync(spec, '\n[[volumes]]\nname = "data"\npath = "/data"\nsize = "16MiB"\ndriver = "lvm"\n');
+  appendFileSync(spec, `\n[[volumes]]\nname = "data"\npath = "/data"\nsize = "16MiB"\ndriver = "${driver}"\n`);
   await aether("run", spec);
   await aether("cp", spec, "container:/data/copy");
-  await guest.run("grep lvm /run/aether-lvm/data/container.0.data/data/copy");
+  await aether("workload", "restart", "container");
+  await guest.run(`grep -r 16MiB ${volumes}/container.0.data`);
   await aether("workload", "show", "container");
   await aether("workload", "remove", "container", "--purge", "--volumes", "--yes");
-  await until("container and volume are gone", async () => (await guest.run("podman ps -aq; lvs --noheadings")) === "");
+  await until(
+    "container and volume are gone",
+    async () => (await guest.run(`${asUser} podman --log-level=error ps -aq; lvs --noheadings; ls ${volumes}`)) === "",
+  );
 }
 
 try {

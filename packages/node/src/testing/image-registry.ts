@@ -18,7 +18,9 @@ export async function startRegistry(folder: string, auth?: object): Promise<Imag
   const file = join(folder, "registry.yml");
   const storage = { filesystem: { rootdirectory: folder } };
   writeFileSync(file, JSON.stringify({ version: "0.1", storage, http: { addr: "127.0.0.1:0" }, auth }));
-  const child = spawn("setpriv", ["--pdeathsig", "KILL", "docker-registry", "serve", file], { stdio: ["ignore", "ignore", "pipe"] });
+  const child = spawn("setpriv", ["--pdeathsig", "KILL", "docker-registry", "serve", file], {
+    stdio: ["ignore", "ignore", "pipe"],
+  });
   const ended = once(child, "exit");
   let log = "";
   const port = await new Promise<number>((resolve, reject) => {

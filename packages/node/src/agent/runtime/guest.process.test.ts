@@ -34,7 +34,11 @@ describe.skipIf(guestObstacle() !== null || !hasRegistry())("in a Debian guest",
     registry = await startRegistry(folder);
     const { latest } = await pushArchive(registry, "web", join(folder, "image.tar"));
     writeFileSync(join(folder, "reference"), `${registry.host}/web@${latest}`);
-    guest = await bootGuest({ folder, programs: [join(import.meta.dirname, "testing/in-guest/stories.ts")], ports: [registry.port] });
+    guest = await bootGuest({
+      folder,
+      programs: [join(import.meta.dirname, "testing/in-guest/stories.ts")],
+      ports: [registry.port],
+    });
   }, 900_000);
 
   afterAll(async () => {

@@ -8,10 +8,13 @@ type Makers<T> = Readonly<Record<string, (dataDir: string, launcher: Launcher) =
 
 const runtimes: Makers<Runtime> = {
   process: (_, launcher) => new ProcessRuntime(launcher),
+  container: async (dataDir, launcher) => new (await import("./container/runtime.ts")).ContainerRuntime(dataDir, launcher),
 };
 
 const drivers: Makers<DiskDriver> = {
   folder: folderDriver,
+  zfs: async () => new (await import("./disks/zfs.ts")).ZfsDriver(),
+  lvm: async () => new (await import("./disks/lvm.ts")).LvmDriver(),
 };
 
 /** Further needs without an argument. */

@@ -9,16 +9,18 @@ rm -rf "$1.new"
 mkdir -p "$1.new"/{debs,boot/{bin,dev,mnt},root/{usr/{bin,sbin,lib,lib64},dev,proc,sys,run,tmp,var/tmp,root,payload}}
 cd "$1.new"
 for folder in bin sbin lib lib64; do ln -s usr/$folder root/$folder; done
+chmod 1777 root/tmp root/var/tmp
 ln -s /run root/var/run
 
-wanted="podman crun netavark iptables iproute2 lvm2 e2fsprogs zfs-fuse dash coreutils grep util-linux bsdutils mount libstdc++6"
+wanted="podman crun netavark slirp4netns uidmap iptables iproute2 lvm2 e2fsprogs zfs-fuse
+  dash coreutils grep util-linux bsdutils mount libstdc++6"
 unused='perl|^gnupg|^gpg|dirmngr|pinentry|^dpkg|debconf|^passwd|adduser|usrmerge|libpam-|gnutls|ldap|sasl|sqlite|libdb5|lvm2cmd|^tar$'
 packages=$(apt-get -s -o Dir::State::status=/dev/null -o Dir::Cache::pkgcache= --no-install-recommends install $wanted |
   awk '/^Inst/ { print $2 }' | grep -Ev "$unused")
 kernel=$(apt-cache depends linux-image-cloud-amd64 | sed -n 's/.*Depends: \(linux-image.*\)/\1/p')
 (cd debs && apt-get download -qq -o Acquire::Retries=3 $packages "$kernel")
 for package in debs/*.deb; do
-  dpkg-deb --fsys-tarfile "$package" | tar -x -C root --keep-directory-symlink --exclude=./usr/share/{doc,man,locale,info}
+  dpkg-deb --fsys-tarfile "$package" | tar -xp -C root --keep-directory-symlink --exclude=./usr/share/{doc,man,locale,info}
 done
 
 mv root/boot/vmlinuz-* kernel
@@ -30,7 +32,8 @@ for program in $(busybox --list); do
   [ -e "root/bin/$program" ] || [ -e "root/sbin/$program" ] || ln -sf ../bin/busybox "root/sbin/$program"
 done
 install "$here/init.sh" root/init
-echo 'root:x:0:0::/root:/bin/sh' >root/etc/passwd
+printf 'root:x:0:0::/root:/bin/sh\nuser:x:1000:1000::/home/user:/bin/sh\n' >root/etc/passwd
+echo user:100000:65536 | tee root/etc/subuid >root/etc/subgid
 echo 'root:x:0:' >root/etc/group
 echo '127.0.0.1 localhost guest' >root/etc/hosts
 : >root/etc/resolv.conf

@@ -44,7 +44,13 @@ export function guestObstacle(): string | null {
 export async function bootGuest({ folder, programs = [], ports = [] }: GuestOptions): Promise<Guest> {
   const image = await guestImage();
   const bundles = { bundle: true, platform: "node", format: "esm", entryNames: "[name]" } as const;
-  await build({ ...bundles, entryPoints: [...programs], outdir: folder, outExtension: { ".js": ".mjs" }, external: ["node-pty"] });
+  await build({
+    ...bundles,
+    entryPoints: [...programs],
+    outdir: folder,
+    outExtension: { ".js": ".mjs" },
+    external: ["node-pty"],
+  });
   await exec("sh", ["-c", "tar -chf .payload *"], { cwd: folder });
   const qemu = spawn("setpriv", ["--pdeathsig", "KILL", "qemu-system-x86_64", ...machine(image, ports)], {
     cwd: folder,
@@ -83,9 +89,11 @@ export async function bootGuest({ folder, programs = [], ports = [] }: GuestOpti
 function machine(image: string, ports: readonly number[]): readonly string[] {
   const forwards = ports.map((port) => `,guestfwd=tcp:${relay}:${port}-cmd:busybox nc 127.0.0.1 ${port}`).join("");
   return [
-    "-machine q35 -cpu Westmere -accel tcg,tb-size=512 -m 1536 -nodefaults -display none -no-reboot -serial file:.console".split(" "),
+    "-machine q35 -cpu Westmere -accel tcg,tb-size=512 -m 1536 -nodefaults -display none -no-reboot -serial file:.console".split(
+      " ",
+    ),
     ["-kernel", join(image, "kernel"), "-initrd", join(image, "initrd")],
-    ["-append", "console=ttyS0 quiet panic=-1 no_timer_check mitigations=off norandmaps cryptomgr.notests"],
+    ["-append", "console=ttyS0 quiet panic=-1 no_timer_check mitigations=off norandmaps init_on_alloc=0 cryptomgr.notests"],
     ["-drive", `if=virtio,format=raw,snapshot=on,file=${join(image, "disk")}`],
     ["-drive", "if=virtio,format=raw,readonly=on,file=.payload"],
     "-chardev stdio,id=shell -device virtio-serial-pci -device virtserialport,chardev=shell".split(" "),

@@ -1,7 +1,8 @@
 #!/bin/sh
 # Process 1 of the test guest: pure cgroup v2, no systemd. It unpacks the second disk and gives the host a shell on a virtio port.
 set -e
-export PATH=/usr/bin:/usr/sbin HOME=/root
+# podman's calls are short, and need not collect garbage.
+export PATH=/usr/bin:/usr/sbin HOME=/root GOGC=off
 mount -t proc proc /proc
 mount -t sysfs sys /sys
 mount -t cgroup2 cgroup /sys/fs/cgroup
@@ -13,6 +14,8 @@ mount -t tmpfs -o mode=755 run /run
 mount --make-rshared /
 ln -s /proc/self/fd /dev/fd
 modprobe -a virtio_console virtio_net crc32c_generic overlay tun fuse loop dm_mod
+chmod 666 /dev/net/tun
+install -d -o user /home/user
 hostname guest
 ip link set lo up
 ip link set eth0 up

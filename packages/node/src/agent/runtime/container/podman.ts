@@ -43,10 +43,19 @@ export function taskOptions(task: Task, { files }: Inputs): readonly string[] {
     ...volumes.map(({ name, path }) => {
       const source = task.volumes[name]?.path ?? "";
       // U gives it to the image's user. Once it holds data, the container has chosen the owners.
-      return bind(source, path, "relabel=private", ...(readdirSync(source).length === 0 ? ["U=true"] : []));
+      return bind(source, path, "relabel=private", ...(isEmpty(source) ? ["U=true"] : []));
     }),
     ...mounts.map(({ source, path, readOnly }) => bind(source, path, `ro=${readOnly}`)),
   ];
+}
+
+/** An agent without root cannot read a folder that the container's user owns already. */
+function isEmpty(folder: string): boolean {
+  try {
+    return readdirSync(folder).length === 0;
+  } catch {
+    return false;
+  }
 }
 
 /** podman reads the value as one line of CSV. */

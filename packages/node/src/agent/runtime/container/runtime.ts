@@ -23,6 +23,7 @@ type Place = Pick<Task, "id" | "folder">;
 const startMsMax = 300_000;
 /** After the container has ended, podman takes down its network and mounts. */
 const cleanupMsMax = 60_000;
+const retrialMs = 30_000;
 const trialLimits: Limits = { cpuMillis: 1_000, memoryBytes: 64 * 2 ** 20 };
 const shell = ["/bin/sh", "-c", "command -v bash >/dev/null && exec bash; exec /bin/sh"];
 
@@ -48,9 +49,11 @@ export class ContainerRuntime implements Runtime {
     if (/version (?:[0-3]|4\.[0-2])\./.test(version)) return `${version} is too old; install 4.3 or later`;
     if (!existsSync("/sys/fs/cgroup/cgroup.controllers"))
       return "containers need cgroup v2, and this node has cgroup v1 or both; boot it with systemd.unified_cgroup_hierarchy=1";
-    const obstacle = await (this.#trial ??= obstacleOf(this.#runTrial()));
-    if (obstacle !== null) this.#trial = undefined;
-    return obstacle;
+    this.#trial ??= obstacleOf(this.#runTrial()).then((obstacle) => {
+      if (obstacle !== null) setTimeout(() => (this.#trial = undefined), retrialMs).unref();
+      return obstacle;
+    });
+    return this.#trial;
   }
 
   async prepare(task: Task, signal: AbortSignal): Promise<void> {
@@ -151,7 +154,11 @@ export class ContainerRuntime implements Runtime {
     await mkdir(root, { recursive: true });
     const system = ["/usr", "/bin", "/lib", "/lib64"].filter(existsSync).map((path) => `--volume=${path}:${path}:ro`);
     try {
-      const options = [...(await this.#networks.options({ tenant: null, vlan: null })), ...system, "--security-opt=label=disable"];
+      const options = [
+        ...(await this.#networks.options({ tenant: null, vlan: null })),
+        ...system,
+        "--security-opt=label=disable",
+      ];
       await this.#run(task, trialLimits, [...options, "--rm", "--rootfs", root, "true"]);
       await this.#launcher.stop(task, null, cleanupMsMax);
       const seen = await this.#launcher.observe(task);
@@ -184,7 +191,9 @@ const said = ({ folder }: Place): string => lastWords(textIn(join(folder, logNam
 /** With the anonymous volumes of its image. When conmon was killed, the first attempt only notices that. */
 async function removeContainer(task: Task): Promise<void> {
   const remove = () => podman("rm", "--force", "--ignore", "--volumes", "--time=0", containerName(task));
-  await remove().catch(remove).catch(tolerate(/^podman is not installed/));
+  await remove()
+    .catch(remove)
+    .catch(tolerate(/^podman is not installed/));
 }
 
 /** The command of a `podman exec` outlives it. */

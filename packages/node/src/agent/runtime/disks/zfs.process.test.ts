@@ -23,7 +23,8 @@ it("a machine's zvol is made in whole blocks, awaited, grown and never shrunk", 
   writeFileSync(join(folder, "zfs"), script, { mode: 0o700 });
   vi.stubEnv("PATH", `${folder}:${process.env["PATH"]}`);
   const driver = new ZfsDriver("tank", folder);
-  const mibAfter = async (bytes: number) => Number(readFileSync((await driver.attach("vm", bytes, "device")).path, "utf8")) / 2 ** 20;
+  const mibAfter = async (bytes: number) =>
+    Number(readFileSync((await driver.attach("vm", bytes, "device")).path, "utf8")) / 2 ** 20;
   expect([await mibAfter(1e7), await mibAfter(1e8), await mibAfter(1e7)]).toEqual([10, 96, 96]);
   await expect(driver.attach("vm", 1e7, "folder")).rejects.toThrow("cannot be a folder");
 });

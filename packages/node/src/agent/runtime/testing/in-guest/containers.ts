@@ -3,12 +3,16 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { buffer, text } from "node:stream/consumers";
 import { textIn } from "../../../telemetry/reading.ts";
 import { Images } from "../../container/images.ts";
+import { ContainerRuntime } from "../../container/runtime.ts";
 import { noInputs } from "../task.ts";
 import { containers, dataDir, exitOf, launch, launcher, logOf, MiB, sh, taskNamed, untilMatch } from "./stage.ts";
 
 const odd = '/tmp/a b,ro=false:"c"';
 const environment = { TOKEN: ` hidden "$x" #ü\\`, KEY: "hidden\r\nlines\n", CONTAINERS_CONF: "/nowhere" };
-const ofAllProcesses = (file: string): string => readdirSync("/proc").map((pid) => textIn(`/proc/${pid}/${file}`)).join("\n");
+const ofAllProcesses = (file: string): string =>
+  readdirSync("/proc")
+    .map((pid) => textIn(`/proc/${pid}/${file}`))
+    .join("\n");
 
 const web = () =>
   taskNamed(
@@ -24,7 +28,7 @@ const web = () =>
 export async function probe(): Promise<void> {
   sh("mv /bin/crun /bin/crun.away");
   assert.match((await containers.probe().finally(() => sh("mv /bin/crun.away /bin/crun"))) ?? "", /crun/);
-  assert.equal(await containers.probe(), null);
+  assert.equal(await new ContainerRuntime(dataDir, launcher).probe(), null);
 }
 
 export async function serve(): Promise<void> {

@@ -7,7 +7,11 @@ import { exitOf, launch, launcher, MiB, taskNamed, untilMatch } from "./stage.ts
 export async function processLimits(): Promise<void> {
   const runtime = new ProcessRuntime(launcher);
   const running = (name: string, cpuMillis: number, script: string) =>
-    taskNamed(name, { kind: "process", command: ["sh", "-c", script], resources: { cpuMillis, memoryBytes: 16 * MiB, diskBytes: 0 } });
+    taskNamed(name, {
+      kind: "process",
+      command: ["sh", "-c", script],
+      resources: { cpuMillis, memoryBytes: 16 * MiB, diskBytes: 0 },
+    });
 
   const hungry = running("memory", 1_000, "dd if=/dev/zero of=/dev/null bs=100M count=1; sleep 600");
   await launch(hungry, noInputs, runtime);

@@ -25,7 +25,13 @@ export function taskNamed(name: string, template: Partial<Template> = {}, change
   const folder = `${dataDir}/tasks/${id}`;
   mkdirSync(folder, { recursive: true });
   const resources = { cpuMillis: 900, memoryBytes: 32 * MiB, diskBytes: 0 };
-  const assignment = assignmentOf({ kind: "container", command: [], image: { digest, name: "image.tar" }, resources, ...template });
+  const assignment = assignmentOf({
+    kind: "container",
+    command: [],
+    image: { digest, name: "image.tar" },
+    resources,
+    ...template,
+  });
   const artifacts = { [digest]: "/payload/image.tar" };
   return { ...assignment, id, folder, host: "127.0.0.1", ports: {}, artifacts, volumes: {}, ...changes };
 }
