@@ -9,7 +9,8 @@ const folder = mkdtempSync(join(tmpdir(), "aether-guest-"));
 try {
   buildExampleImage(join(folder, "image.tar"));
   const guest = await bootGuest({ folder, programs: [join(import.meta.dirname, "container-start-inside.ts")] });
-  console.log(await guest.run("node container-start-inside.mjs").finally(() => guest.close()));
+  console.log(await guest.run("node container-start-inside.mjs"));
+  await guest.close();
 } finally {
   rmSync(folder, { recursive: true });
 }
