@@ -13,6 +13,7 @@ const long = [
   "on-hosts.process",
   "agents.process",
   "box.process",
+  "qemu.process",
   "previous-release.process",
   "pages.process",
   "recover.process",

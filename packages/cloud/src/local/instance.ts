@@ -156,6 +156,7 @@ async function spawnDaemon(options: InstanceOptions, record: InstanceRecord): Pr
             AETHER_JOIN: agentsJoin.join(","),
             AETHER_TOKEN_FILE: configOf(options, record.name),
             AETHER_NODE_NAME: record.name,
+            AETHER_VM_NETWORK: process.env["AETHER_VM_NETWORK"],
           }),
         },
       },

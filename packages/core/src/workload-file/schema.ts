@@ -80,7 +80,7 @@ export const machineKeys = {
   machine: key(choice("q35", "microvm"), '"microvm"', "q35", "QEMU's machine type."),
   kernel: key(is.location, '"./vmlinuz"', "the image boots by itself", "Firecracker and microvm need one."),
   initrd: key(is.location, '"./initrd.img"', "none", "The kernel's initial RAM disk."),
-  kernel_args: key(is.textOf(2_048), '"root=/dev/vda console=ttyS0"', "the engine's", "The kernel's command line."),
+  kernel_args: key(is.textOf(2_048), '"root=/dev/vda1"', "none", "Added to the kernel's command line."),
   balloon: key(is.truth, "true", "false", "Adds a memory balloon, so that the pool may overcommit its memory."),
 };
 

@@ -64,7 +64,7 @@ function* kindFaults({ kind, command, artifact, image, mounts, vm }: Template): 
   }
 }
 
-function* machineFaults({ vm, mounts }: Template): Faults {
+function* machineFaults({ vm, mounts, ports }: Template): Faults {
   if (vm === undefined) return;
   const direct = {
     firecracker: vm.engine === "firecracker",
@@ -77,6 +77,8 @@ function* machineFaults({ vm, mounts }: Template): Faults {
     yield fault(["vm", "kernel"], `${cause} needs a kernel`, 'for example: kernel = "./vmlinux"');
   if (direct.firecracker && mounts.length > 0)
     yield fault(["mounts"], "firecracker cannot share folders", 'write engine = "qemu"');
+  if (direct.firecracker && ports.some(({ protocol }) => protocol === "udp"))
+    yield fault(["ports"], "firecracker cannot forward UDP", 'write engine = "qemu"');
 }
 
 function* portFaults({ kind, ports }: Template): Faults {

@@ -9,6 +9,8 @@ type Makers<T> = Readonly<Record<string, (dataDir: string, launcher: Launcher) =
 const runtimes: Makers<Runtime> = {
   process: (_, launcher) => new ProcessRuntime(launcher),
   container: async (dataDir, launcher) => new (await import("./container/runtime.ts")).ContainerRuntime(dataDir, launcher),
+  qemu: async (dataDir, launcher) => (await import("./vm/qemu.ts")).qemuRuntime(dataDir, launcher),
+  firecracker: async (dataDir, launcher) => (await import("./vm/firecracker.ts")).firecrackerRuntime(dataDir, launcher),
 };
 
 const drivers: Makers<DiskDriver> = {
@@ -18,7 +20,9 @@ const drivers: Makers<DiskDriver> = {
 };
 
 /** Further needs without an argument. */
-const helpers: Makers<Pick<Runtime, "probe">> = {};
+const helpers: Makers<Pick<Runtime, "probe">> = {
+  virtiofs: async () => ({ probe: (await import("./vm/virtiofs.ts")).probeVirtiofs }),
+};
 
 export const runtimeNameOf = ({ template }: Pick<Task, "template">): string => template.vm?.engine ?? template.kind;
 

@@ -1,0 +1,60 @@
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+
+/** A guest is not trusted to end its lines. */
+const lineBytesMax = 64 * 1024;
+
+/** A Unix socket to an engine or its guest, read up to markers. It closes when `signal` aborts. */
+export class Channel {
+  readonly socket: Socket;
+  readonly #chunks: AsyncIterator<Buffer>;
+  #unread: Buffer = Buffer.alloc(0);
+
+  static async open(path: string, signal: AbortSignal): Promise<Channel> {
+    // Errors reach the reader through the iterator.
+    const socket = connect({ path, signal }).on("error", () => {});
+    await once(socket, "connect");
+    return new Channel(socket);
+  }
+
+  constructor(socket: Socket) {
+    this.socket = socket;
+    this.#chunks = socket[Symbol.asyncIterator]();
+  }
+
+  /** The bytes before `marker`, as they arrive. It throws if the socket closes first. */
+  async *until(marker: string): AsyncGenerator<Buffer> {
+    const wanted = Buffer.from(marker, "latin1");
+    for (;;) {
+      const bytes = this.#unread;
+      const found = bytes.indexOf(wanted);
+      const end = found === -1 ? bytes.length - overlap(bytes, wanted) : found;
+      this.#unread = bytes.subarray(found === -1 ? end : end + wanted.length);
+      if (end > 0) yield bytes.subarray(0, end);
+      if (found !== -1) return;
+      const next = await this.#chunks.next();
+      if (next.done === true) throw new Error("the machine closed the connection");
+      this.#unread = Buffer.concat([this.#unread, next.value]);
+    }
+  }
+
+  async skipPast(marker: string): Promise<void> {
+    for await (const _ of this.until(marker));
+  }
+
+  async line(): Promise<string> {
+    let line = "";
+    for await (const bytes of this.until("\n")) {
+      line += bytes.toString();
+      if (line.length > lineBytesMax) throw new Error("the machine's answer is too long");
+    }
+    return line;
+  }
+}
+
+/** How many bytes at the end may be the beginning of the marker. */
+function overlap(bytes: Buffer, marker: Buffer): number {
+  let length = Math.min(bytes.length, marker.length - 1);
+  while (length > 0 && !bytes.subarray(-length).equals(marker.subarray(0, length))) length -= 1;
+  return length;
+}

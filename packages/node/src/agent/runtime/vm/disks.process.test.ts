@@ -1,0 +1,85 @@
+import { execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { gzipSync } from "node:zlib";
+import type { Template } from "@aether/core/workload-spec/spec";
+import { MiB } from "@aether/core/workload-spec/testing/specs";
+import { beforeEach, describe, expect, it } from "vitest";
+import type { Task } from "../runtime.ts";
+import { assignmentOf } from "../testing/task.ts";
+import { prepareDisks } from "./disks.ts";
+import { writeSeed } from "./seed.ts";
+import { file, has, linux } from "./testing/guests.ts";
+
+let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "aether-disks-"));
+  return () => rmSync(folder, { recursive: true });
+});
+const tool = (program: string, ...words: string[]): string => execFileSync(program, words, { cwd: folder, encoding: "utf8" });
+const taskWith = (template: Partial<Template>): Task => ({
+  ...assignmentOf({ kind: "vm", vm: linux, image: file("image"), ...template }),
+  id: "web.0.1",
+  folder,
+  host: "127.0.0.1",
+  ports: {},
+  artifacts: { image: join(folder, "image") },
+  volumes: { root: { type: "device", path: join(folder, "device") } },
+});
+const prepare = (template: Partial<Template> = {}) => prepareDisks(taskWith(template), new AbortController().signal);
+
+describe.skipIf(!has("qemu-img"))("a root disk", () => {
+  it("is a clone of the size asked for", async () => {
+    writeFileSync(join(folder, "image"), "raw");
+    await prepare({ resources: { cpuMillis: 0, memoryBytes: 0, diskBytes: 9 * MiB } });
+    const info: unknown = JSON.parse(tool("qemu-img", "info", "--output=json", "root.disk"));
+    expect(info).toMatchObject({ format: "qcow2", "virtual-size": 9 * MiB, "backing-filename-format": "raw" });
+  });
+
+  it.each([
+    ["backing", "backing_file=other,backing_fmt=raw"],
+    ["data", "data_file=other"],
+  ])("is refused for an image that names a %s file", async (kind, options) => {
+    writeFileSync(join(folder, "other"), "");
+    tool("qemu-img", "create", "-f", "qcow2", "-o", options, "image", "1M");
+    await expect(prepare()).rejects.toThrow(`image names a ${kind} file`);
+  });
+
+  it("is refused for a compressed image", async () => {
+    writeFileSync(join(folder, "image"), gzipSync("raw"));
+    await expect(prepare()).rejects.toThrow("format gzip");
+  });
+
+  it("is copied to a device that is large enough, once", async () => {
+    const [image, onVolume] = [
+      randomBytes(2 * MiB),
+      (sizeBytes: number) => prepare({ volumes: [{ name: "root", path: "/", sizeBytes, driver: "lvm" }] }),
+    ];
+    writeFileSync(join(folder, "image"), image);
+    writeFileSync(join(folder, "device"), Buffer.alloc(2 * MiB));
+    await expect(onVolume(MiB)).rejects.toThrow("give it 2 MiB or more");
+    await onVolume(2 * MiB);
+    writeFileSync(join(folder, "image"), "a newer image");
+    await onVolume(2 * MiB);
+    expect(readFileSync(join(folder, "device")).equals(image)).toBe(true);
+  });
+});
+
+it.skipIf(!has("bsdtar") || !has("blkid"))(
+  "libarchive and blkid read the seed, with the user's cloud-init unchanged",
+  async () => {
+    const userData = `#cloud-config\r\n# ${"ü".repeat(60_000)}`;
+    const task = taskWith({ vm: { ...linux, networkConfig: "version: 2" } });
+    await writeSeed(folder, task, { environment: { KEY: "secret" }, files: [], userData }, { atBoot: [], powerOff: "poweroff" });
+    const read = (name: string): string => tool("bsdtar", "-xOf", "seed.iso", name);
+    expect(tool("blkid", "-p", "seed.iso")).toMatch(/LABEL="cidata".*TYPE="iso9660"/);
+    expect(["USER-DATA", "NETWORK-CONFIG", "META-DATA"].map(read)).toEqual([
+      userData,
+      "version: 2",
+      'instance-id: "web.0"\nlocal-hostname: "web-0"\n',
+    ]);
+    expect(read("VENDOR-DATA")).not.toContain("secret");
+  },
+);

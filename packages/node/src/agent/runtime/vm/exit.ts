@@ -1,0 +1,20 @@
+/** How a guest ended. Both engines exit with 0 after a panic or a reset too, so success needs evidence on the serial console. */
+import type { Exit } from "@aether/core/placement/report";
+import type { Template } from "@aether/core/workload-spec/spec";
+
+export const startLine = "aether: starting the machine";
+export const exitLine = "aether: exit code ";
+
+export const lastRun = (log: string): string => log.split(startLine).at(-1) ?? "";
+
+/** `log` is the end of the task's log, which may reach back into earlier runs. */
+export function guestExit(engine: Exit, log: string, { command, vm }: Template): Exit {
+  if (engine.code !== 0) return engine;
+  const run = lastRun(log);
+  if (run.includes("Kernel panic - not syncing")) return { ...engine, code: 1 };
+  const told = [...run.matchAll(new RegExp(`${exitLine}(\\d+)`, "g"))].at(-1);
+  if (told !== undefined) return { ...engine, code: Math.min(Number(told[1]), 255) };
+  // Firecracker has no power switch: its guests end by a reboot.
+  const orderly = vm?.engine === "firecracker" ? "reboot: Restarting system" : "reboot: Power down";
+  return { ...engine, code: command.length === 0 && run.includes(orderly) ? 0 : null };
+}

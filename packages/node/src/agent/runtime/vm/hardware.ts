@@ -1,0 +1,35 @@
+/** What a machine is made of, under either engine. */
+import { createHash } from "node:crypto";
+import type { Task } from "../runtime.ts";
+
+export const MiB = 2 ** 20;
+
+export const instanceName = ({ workload, slot }: Task): string => `${workload}.${slot}`;
+export const cpuCount = ({ template }: Task): number => Math.max(1, Math.ceil(template.resources.cpuMillis / 1000));
+export const memoryMiB = ({ template }: Task): number => Math.ceil(template.resources.memoryBytes / MiB);
+
+/** Locally administered, and the same on every node. */
+export function macAddress(task: Task, network: "user" | "tenant"): string {
+  const hash = createHash("sha256")
+    .update(`${instanceName(task)} ${network}`)
+    .digest("hex");
+  return `02${hash.slice(0, 10).replace(/../g, ":$&")}`;
+}
+
+export function artifactPath(task: Task, { digest, name }: { readonly digest: string; readonly name: string }): string {
+  const path = task.artifacts[digest];
+  if (path === undefined) throw new Error(`the artifact ${name} is not on this node`);
+  return path;
+}
+
+export const portForwards = ({ template, ports }: Task): { protocol: "tcp" | "udp"; from: number; to: number }[] =>
+  template.ports.flatMap(({ name, protocol, to }) => {
+    const from = ports[name];
+    return from === undefined ? [] : [{ protocol: protocol === "udp" ? "udp" : "tcp", from, to: to ?? from }];
+  });
+
+/** The user's arguments come last, so they win. `ds=nocloud` keeps cloud-init from looking for a metadata service. */
+export function kernelArguments({ template: { image, vm } }: Task, ofEngine: readonly string[]): string {
+  const root = image === undefined ? [] : ["root=/dev/vda", "rw"];
+  return ["console=ttyS0", "quiet", "panic=-1", "ds=nocloud", ...root, ...ofEngine, vm?.kernelArgs ?? ""].join(" ").trim();
+}

@@ -1,0 +1,151 @@
+/** The life of a virtual machine, under either engine: docs/internals/virtual-machines.md. */
+import { createReadStream, existsSync } from "node:fs";
+import { rm, stat, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Exit } from "@aether/core/placement/report";
+import type { Launcher } from "../launcher.ts";
+import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "../runtime.ts";
+import { logName } from "../shim.ts";
+import { lastWords, obstacleOf, runTool, toolEnvironment } from "../tool.ts";
+import { attachTap, removeTap } from "../vlan.ts";
+import type { Channel } from "./channel.ts";
+import { prepareDisks, scratchDisk } from "./disks.ts";
+import { guestExit, lastRun, startLine } from "./exit.ts";
+import { guestExec } from "./guest-exec.ts";
+import { MiB } from "./hardware.ts";
+import { writeSeed, type GuestCommands } from "./seed.ts";
+
+/** An engine runs in the task's run folder, and writes the serial console to its standard output. */
+export interface Engine {
+  probe(): Promise<string | null>;
+  plan(task: Task, runFolder: string, tap: string | null): Promise<Plan>;
+  /** Rejects until the engine takes requests. */
+  ping(runFolder: string, signal: AbortSignal): Promise<unknown>;
+  askToStop(runFolder: string, signal: AbortSignal): Promise<unknown>;
+  /** Starts `sh` in the guest, in a session of its own, with its input and output on the channel. */
+  openShell(runFolder: string, signal: AbortSignal): Promise<Channel>;
+}
+
+export interface Plan {
+  /** Shell commands that run first. What they leave in the background ends with the engine. */
+  readonly before: readonly string[];
+  readonly command: readonly string[];
+  readonly guest: GuestCommands;
+  /** For an engine that does not boot by itself. */
+  readonly boot?: (signal: AbortSignal) => Promise<void>;
+}
+
+/** The engine's own memory, on top of the guest's. */
+const overheadBytes = 256 * MiB;
+const startTimeoutMs = 60_000;
+const askAgainMs = 2_000;
+const tailBytes = 256 * 1024;
+
+export class MachineRuntime implements Runtime {
+  readonly #launcher: Launcher;
+  readonly #engine: Engine;
+  readonly #starting = new Set<string>();
+
+  constructor(launcher: Launcher, engine: Engine) {
+    this.#launcher = launcher;
+    this.#engine = engine;
+  }
+
+  async probe(): Promise<string | null> {
+    if (process.arch !== "x64") return "virtual machines need an x86-64 node";
+    return (await this.#engine.probe()) ?? obstacleOf(runTool("qemu-img", ["--version"]));
+  }
+
+  prepare = prepareDisks;
+
+  async start(task: Task, inputs: Inputs): Promise<void> {
+    if ((await this.observe(task)).state === "running") return;
+    const cwd = this.#launcher.runFolder(task);
+    const plan = await this.#engine.plan(task, cwd, await attachTap(task));
+    await writeSeed(cwd, task, inputs, plan.guest);
+    const { cpuMillis, memoryBytes } = task.template.resources;
+    this.#starting.add(task.id);
+    try {
+      if (plan.boot !== undefined) await writeFile(unbootedMarker(task), "");
+      await this.#launcher.start(task, {
+        command: ["sh", "-c", [`echo ${startLine}`, ...plan.before, 'exec "$@"'].join("\n"), "sh", ...plan.command],
+        environment: { PATH: toolEnvironment()["PATH"] ?? "" },
+        cwd,
+        limits: { cpuMillis, memoryBytes: memoryBytes + overheadBytes },
+      });
+      await this.#awaitEngine(task, cwd);
+      await plan.boot?.(AbortSignal.timeout(startTimeoutMs));
+    } catch (error) {
+      await this.#launcher.stop(task, "SIGKILL", 0);
+      throw error;
+    } finally {
+      await rm(unbootedMarker(task), { force: true });
+      this.#starting.delete(task.id);
+    }
+  }
+
+  async observe(task: Task): Promise<Observation> {
+    if (!this.#starting.has(task.id) && existsSync(unbootedMarker(task))) {
+      await this.#launcher.stop(task, "SIGKILL", 0);
+      return { state: "absent" };
+    }
+    const seen = await this.#launcher.observe(task);
+    const ofGuest = async (exit: Exit): Promise<Exit> => guestExit(exit, await logTail(task), task.template);
+    if (seen.state === "absent") return seen;
+    if (seen.state === "exited") return { state: "exited", exit: await ofGuest(seen.exit) };
+    // A guest cannot use more memory or disk than it has.
+    return { ...seen, exited: seen.exited.then(ofGuest), unenforced: seen.unenforced.filter((limit) => limit === "cpu") };
+  }
+
+  async stop(task: Task, graceMs: number): Promise<void> {
+    const seen = await this.#launcher.observe(task);
+    if (seen.state !== "running") return;
+    const runFolder = this.#launcher.runFolder(task);
+    // A guest that is still booting misses the request.
+    const ask = (): void => void this.#engine.askToStop(runFolder, AbortSignal.timeout(askAgainMs)).catch(() => undefined);
+    const [asking, grace] = [setInterval(ask, askAgainMs), new AbortController()];
+    ask();
+    try {
+      await Promise.race([seen.exited, sleep(graceMs, null, { signal: grace.signal })]);
+    } finally {
+      clearInterval(asking);
+      grace.abort();
+    }
+    await this.#launcher.stop(task, "SIGKILL", 0);
+  }
+
+  async remove(task: Task): Promise<void> {
+    await this.#launcher.remove(task);
+    await removeTap(task);
+    await rm(scratchDisk(task), { force: true });
+  }
+
+  async exec(task: Task, inputs: Inputs, request: ExecRequest): Promise<Execution> {
+    if (this.#launcher.locate(task).pid === undefined) throw new Error("the machine is not running");
+    const runFolder = this.#launcher.runFolder(task);
+    return await guestExec((signal) => this.#engine.openShell(runFolder, signal), inputs, request);
+  }
+
+  async #awaitEngine(task: Task, runFolder: string): Promise<void> {
+    const giveUpAt = performance.now() + startTimeoutMs;
+    while ((await obstacleOf(this.#engine.ping(runFolder, AbortSignal.timeout(startTimeoutMs)))) !== null) {
+      const seen = await this.#launcher.observe(task);
+      if (seen.state === "exited" && seen.exit.code === 0) return;
+      if (seen.state !== "running" || performance.now() > giveUpAt)
+        throw new Error(`the machine did not start: ${lastWords(lastRun(await logTail(task))) || "its engine does not answer"}`);
+      await sleep(20);
+    }
+  }
+}
+
+/** Left behind by an agent that died while it configured the engine. */
+const unbootedMarker = ({ folder }: Task): string => join(folder, "unbooted");
+
+async function logTail({ folder }: Task): Promise<string> {
+  const tailOf = async (file: string) =>
+    text(createReadStream(file, { start: Math.max(0, (await stat(file)).size - tailBytes) }));
+  const tails = await Promise.all([`${logName}.1`, logName].map((name) => tailOf(join(folder, name)).catch(() => "")));
+  return tails.join("").slice(-tailBytes);
+}

@@ -1,0 +1,96 @@
+/**
+ * Stands in for the program `firecracker`. It refuses what does not fit the published API or the machine's state, and boots the guest
+ * that it was given under QEMU. vsock reaches the guest through `vsockBridge` of guests.ts.
+ */
+import { spawn } from "node:child_process";
+import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { createServer as createHttpServer } from "node:http";
+import { connect, createServer, type AddressInfo } from "node:net";
+import { once } from "node:events";
+import { text } from "node:stream/consumers";
+import { parseArgs } from "node:util";
+import { checkRequest, type JsonSchema, type ModelSlice } from "@aether/cloud/testing/openapi-check";
+
+type Body = Record<string, string | number | boolean | undefined>;
+interface Swagger {
+  readonly paths: Record<string, Record<string, { readonly parameters?: readonly { in: string; schema: JsonSchema }[] }>>;
+  readonly definitions: Record<string, JsonSchema>;
+}
+
+const published = readFileSync(new URL("../../../../../../../fixtures/firecracker/api.json", import.meta.url), "utf8");
+const { paths, definitions } = JSON.parse(published.replaceAll("#/definitions/", "")) as Swagger;
+const operations = Object.entries(paths).flatMap(([path, methods]) =>
+  Object.entries(methods).map(([method, { parameters }]) => {
+    const body = parameters?.find((parameter) => parameter.in === "body")?.schema ?? null;
+    return [`${method.toUpperCase()} ${path}`, { parameters: [], body, responses: {} }] as const;
+  }),
+);
+const model: ModelSlice = { version: "", definitions, operations: Object.fromEntries(operations) };
+
+const configured = new Map<string, Body>();
+const setting = (path: string, field: string): string => String(configured.get(path)?.[field]);
+let isRunning = false;
+
+/** Why it is refused, or nothing. */
+async function put(path: string, body: Body): Promise<string | void> {
+  if (body["action_type"] === "SendCtrlAltDel") {
+    if (!isRunning) return "not supported before starting the microVM";
+    return void connect("monitor")
+      .on("error", () => {})
+      .resume()
+      .end("sendkey ctrl-alt-delete\n");
+  }
+  if (isRunning) return "not supported after starting the microVM";
+  if ((body["drive_id"] ?? body["iface_id"]) !== path.split("/")[2]) return "the ids in path and body differ";
+  if (Number(body["vcpu_count"]) > 1 && Number(body["vcpu_count"]) % 2 === 1) return "vcpu_count is neither 1 nor even";
+  const files = [body["kernel_image_path"], body["initrd_path"], body["path_on_host"]];
+  if (files.some((file) => typeof file === "string" && !existsSync(file))) return "no such file";
+  configured.set(path, body);
+  if (path === "/actions") return configured.has("/boot-source") ? await boot() : "cannot start without kernel configuration";
+}
+
+async function boot(): Promise<void> {
+  isRunning = true;
+  const free = createServer().listen(0, "127.0.0.1");
+  await once(free, "listening");
+  const { port } = free.address() as AddressInfo;
+  free.close();
+  createServer((client) => {
+    const guest = connect(port, "127.0.0.1").on("error", () => client.destroy());
+    client
+      .on("error", () => guest.destroy())
+      .pipe(guest)
+      .pipe(client);
+  }).listen(setting("/vsock", "uds_path"));
+  const drives = [...configured.keys()].filter((path) => path.startsWith("/drives/"));
+  const options = [
+    "-nodefaults -display none -machine q35 -cpu max -no-reboot -serial stdio -monitor unix:monitor,server=on,wait=off".split(
+      " ",
+    ),
+    ["-nic", `user,model=virtio-net-pci,restrict=on,hostfwd=tcp:127.0.0.1:${port}-:1`],
+    ["-m", setting("/machine-config", "mem_size_mib"), "-append", `${setting("/boot-source", "boot_args")} no_timer_check`],
+    ["-kernel", setting("/boot-source", "kernel_image_path"), "-initrd", setting("/boot-source", "initrd_path")],
+    ...drives.map((path) => [
+      "-drive",
+      `if=virtio,format=raw,file=${setting(path, "path_on_host")},readonly=${setting(path, "is_read_only")}`,
+    ]),
+  ];
+  spawn("qemu-system-x86_64", options.flat(), { stdio: "inherit" }).on("exit", (code) => process.exit(code ?? 1));
+}
+
+const { values } = parseArgs({
+  options: { "api-sock": { type: "string" }, level: { type: "string" }, version: { type: "boolean" } },
+});
+if (values.version === true) process.exit(0);
+createHttpServer((request, response) => {
+  const { method = "", url: path = "" } = request;
+  void text(request).then(async (sent) => {
+    const body = sent === "" ? undefined : (JSON.parse(sent) as Body);
+    const fault = checkRequest(model, { method, path, query: [], body }, []).violations[0] ?? (body && (await put(path, body)));
+    appendFileSync("requests", `${method} ${path} ${fault ?? "ok"}\n`);
+    if (typeof fault === "string") response.writeHead(400).end(JSON.stringify({ fault_message: fault }));
+    else if (body !== undefined) response.writeHead(204).end();
+    else
+      response.end(JSON.stringify({ app_name: "fake", id: "", vmm_version: "", state: isRunning ? "Running" : "Not started" }));
+  });
+}).listen(values["api-sock"]);
