@@ -47,7 +47,8 @@ function* kindFaults({ kind, command, artifact, image, mounts, vm }: Template): 
     if (image !== undefined) yield fault(["image"], "a process has no image", 'write kind = "container" or "vm"');
     if (mounts.length > 0) yield fault(["mounts"], "a process sees the node's folders without mounts", "leave them out");
   } else {
-    if (image === undefined) yield fault(["image"], `a ${kind} needs an image`, 'for example: image = "./FILE"');
+    if (image === undefined && vm?.initrd === undefined)
+      yield fault(["image"], `a ${kind} needs an image`, 'for example: image = "./FILE"');
     if (artifact !== undefined) yield fault(["artifact"], "only a process has an artifact", "put the file into the image");
   }
   if (command[0] === "") yield fault(["command"], "the command's first word is empty", "name a program");
