@@ -6,6 +6,9 @@ export class Refused extends Error {
   override readonly name = "Refused";
 }
 
+/** Another push was writing there at the same moment. */
+export class Contested extends Refused {}
+
 /** It was not reached, or not to the end. */
 export class Unreachable extends Error {
   override readonly name = "Unreachable";

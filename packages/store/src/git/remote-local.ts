@@ -11,7 +11,7 @@ import { gather } from "./outgoing.ts";
 import { PackBuilder } from "./pack-builder.ts";
 import { isLeftOver, type PackMade } from "./pack-format.ts";
 import { type Line, lineFor } from "./push-line.ts";
-import { Refused } from "./remote-faults.ts";
+import { Contested, Refused } from "./remote-faults.ts";
 import type { HowToPush } from "./remote-push.ts";
 import { Repository } from "./repository.ts";
 import type { Sent, Transfer } from "./transfer.ts";
@@ -109,6 +109,9 @@ async function openOrMake(dir: string): Promise<{ readonly other: Repository; re
   if (names === undefined || names.length === 0) {
     // all settings can be read in it: who else may is for its owner to say
     await mkdir(dir, { recursive: true, mode: 0o700 });
+    await mkdir(join(dir, "objects")).catch((cause: NodeJS.ErrnoException) => {
+      throw cause.code === "EEXIST" ? new Contested(`somebody else is making a repository in ${dir}`, { cause }) : cause;
+    });
     return { other: await Repository.create(dir), config: new Map() };
   }
   const config = await configOf(dir);
@@ -119,7 +122,9 @@ async function openOrMake(dir: string): Promise<{ readonly other: Repository; re
   }
   if (names.includes(".git"))
     throw new Refused(`${dir} is a working copy: backups go to a bare repository, or to an empty folder`);
-  throw new Refused(`${dir} is no git repository, and not empty`);
+  const why = `${dir} is no git repository, and not empty`;
+  // another push may be making it
+  throw names.includes("objects") ? new Contested(why) : new Refused(why);
 }
 
 /** What pushes have left that were killed long ago; others may be at work. */

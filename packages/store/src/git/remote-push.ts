@@ -9,7 +9,7 @@ import { gather } from "./outgoing.ts";
 import { PackBuilder } from "./pack-builder.ts";
 import { type Advertisement, chosenOf, flush, pktLine, PktReader, ProtocolFault } from "./pkt-line.ts";
 import { type Line, lineFor, type PushedBefore } from "./push-line.ts";
-import { Diverged, Refused } from "./remote-faults.ts";
+import { Contested, Diverged, Refused } from "./remote-faults.ts";
 import { branch, type Repository } from "./repository.ts";
 import { firstBand as dataBand, Said } from "./side-band.ts";
 import { askForRefs, callService, type HttpRemote, shown } from "./smart-http.ts";
@@ -109,9 +109,13 @@ async function expectDone(
   if (theirs !== null && /non-fast-forward|fetch first/.test(refusal ?? "")) throw new Diverged(where, theirs);
   if (unpacked !== "unpack ok") throw new Refused(`${where} could not take the pack: ${unpacked.slice("unpack ".length)}${more}`);
   if (refusal?.startsWith("shallow update") === true) throw new Refused(`${where} refuses the push: ${refusal}: ${cutOff}`);
+  if (lostRace.test(refusal ?? "")) throw new Contested(`${where} refuses the push: ${refusal}${more}`);
   if (refusal !== undefined) throw new Refused(`${where} refuses the push: ${refusal}${more}`);
   if (!refs.includes(`ok ${ref}`)) throw new ProtocolFault(`${where} does not say how the push went${more}`);
 }
+
+/** What versions of git say when the branch is locked, or is no longer where it was advertised. */
+const lostRace = /failed to (update ref|lock)|cannot lock ref|reference already exists|incorrect old value/;
 
 const cutOff =
   "the older part of this history is cut off ([backup] keep), and the server takes only whole ones. It gets one once every member runs " +

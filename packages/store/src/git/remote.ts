@@ -3,6 +3,7 @@
  * isomorphic-git, which holds whole packs in memory, blocks while it makes and reads them, and follows redirects with the credentials.
  */
 import { isAbsolute } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { value as reveal } from "effect/Redacted";
 import { noPace, type Pace } from "../pace.ts";
@@ -12,8 +13,8 @@ import { cloneHttp } from "./remote-fetch.ts";
 import { openLocal, pushLocal } from "./remote-local.ts";
 import type { Environment } from "./proxies.ts";
 import type { PushedBefore } from "./push-line.ts";
-import { Diverged, Refused, Unreachable } from "./remote-faults.ts";
-import { pushHttp } from "./remote-push.ts";
+import { Contested, Diverged, Refused, Unreachable } from "./remote-faults.ts";
+import { type HowToPush, pushHttp } from "./remote-push.ts";
 import { BranchMoved, NoSuchCommit, type Repository } from "./repository.ts";
 import { type Credentials, type HttpRemote, remoteUrl, shown, unreachable } from "./smart-http.ts";
 import { Steps } from "./steps.ts";
@@ -21,6 +22,8 @@ import type { Progress, Sent, Transfer } from "./transfer.ts";
 
 const idleMsDefault = 30_000;
 const workMsDefault = 600_000;
+/** Before each further try of a push that met another one. */
+const contestedPausesMs = [100, 600, 2_500];
 
 export interface Remote {
   /** `https://…`, `file://…`, or an absolute path. */
@@ -73,21 +76,35 @@ export type Cloned =
   | Failure<"missing">
   | Failure<"here">;
 
-/** Brings the remote's branch to ours, if that goes on from where it is. A push that was cut off may be done again. */
+/**
+ * Brings the remote's branch to ours, if that goes on from where it is. A push that was cut off may be done again. One that meets another
+ * looks again: most often that was another member, with the same commit.
+ */
 export async function push(repository: Repository, remote: Remote, options: PushOptions = {}): Promise<Pushed> {
-  const how = { force: options.force ?? false, before: options.before };
   const done = await outcome(remote, options, async (place, transfer) => {
-    await repository.refresh();
-    const head = await repository.head();
-    if (head === null) throw new Refused("there is no backup yet that could be pushed");
-    if (typeof place !== "string")
-      return { ok: true, ...(await pushHttp(repository, place, head, how.force, transfer, how.before)) } as const;
-    const sent = await inFolder(place, () => pushLocal(repository, place, head, how.force, transfer, how.before), repository.dir);
-    return { ok: true, ...sent } as const;
+    for (let tries = 0; ; tries++) {
+      // Force is for what was there, and not for what arrives meanwhile.
+      const how = { force: options.force === true && tries === 0, before: options.before };
+      try {
+        return { ok: true, ...(await pushOnce(repository, place, how, transfer)) } as const;
+      } catch (error) {
+        const pauseMs = contestedPausesMs[tries];
+        if (pauseMs === undefined || !(error instanceof Contested || error instanceof BranchMoved)) throw error;
+        await sleep(pauseMs, undefined, { signal: transfer.signal });
+      }
+    }
   });
   if (!done.ok && done.kind === "missing") throw new Error("a push looks for no commit by name");
   // what was read is ours
   return !done.ok && done.cause instanceof ObjectDamaged ? { ...done, kind: "here" } : done;
+}
+
+async function pushOnce(repository: Repository, place: string | HttpRemote, how: HowToPush, transfer: Transfer): Promise<Sent> {
+  await repository.refresh();
+  const head = await repository.head();
+  if (head === null) throw new Refused("there is no backup yet that could be pushed");
+  if (typeof place !== "string") return pushHttp(repository, place, head, how.force, transfer, how.before);
+  return inFolder(place, () => pushLocal(repository, place, head, how.force, transfer, how.before), repository.dir);
 }
 
 /**

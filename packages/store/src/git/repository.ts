@@ -61,8 +61,9 @@ export class Repository {
     const root = tree.folder("");
     const there = new Set(await root.list());
     if (!there.has("config")) await replaceFile(root, "config", config);
-    if (!there.has("HEAD")) await replaceFile(root, "HEAD", `ref: ${branch}\n`);
+    // before HEAD: from then on the lock may be that of another push
     await tree.folder(headsFolder).remove(lockFile);
+    if (!there.has("HEAD")) await replaceFile(root, "HEAD", `ref: ${branch}\n`);
     const folder = tree.folder(packsFolder);
     for (const name of await folder.list()) if (isLeftOver(name)) await folder.remove(name);
     return Repository.over(dir, tree);
