@@ -1,9 +1,10 @@
 /** The {@link Api} over the HTTP client that programs use: what is a value there, a refusal or silence, ends a command here. */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Rejection } from "@aether/core/kernel/command";
-import { openHttpClient } from "@aether/node/client/http-client";
+import { openHttpClient, type HttpAnswer, type HttpClient } from "@aether/node/client/http-client";
 import { clientTls, type TlsMaterial } from "@aether/node/identity/tls";
 import { exit, Failure, refused } from "../shell/failure.ts";
-import type { Api, EntryAnswer } from "./api.ts";
+import type { Api, CallOptions, EntryAnswer } from "./api.ts";
 
 export interface Credentials extends TlsMaterial {
   readonly clusterId: string;
@@ -27,8 +28,8 @@ export function openHttpsApi(endpoints: readonly string[], credentials: Credenti
   if (endpoints.length === 0) throw new Failure(exit.failed, "the context names no endpoint", "give one: --endpoint HOST:PORT");
   const client = openHttpClient({ endpoints, tls: clientTls(credentials, { clusterId: credentials.clusterId }) });
   return {
-    call: async <A>(method: "GET" | "PUT" | "POST" | "DELETE", path: string, options = {}) => {
-      const answer = await client.call(method, path, options);
+    call: async <A>(method: Method, path: string, options = {}) => {
+      const answer = await callUntilTaken(client, method, path, options);
       if (!answer.ok) throw failureOf(answer.rejection, "reason" in answer.problem);
       return answer.body as A;
     },
@@ -46,6 +47,26 @@ export function openHttpsApi(endpoints: readonly string[], credentials: Credenti
     close: () => client.close(),
   };
 }
+
+type Method = Parameters<Api["call"]>[0];
+
+const timeoutMsDefault = 10_000;
+const pauseMinMs = 50;
+const pauseMaxMs = 1_000;
+
+/** Repeats a call until its timeout is over. The last try still gets its whole time: cut short, its outcome would be unknown. */
+async function callUntilTaken(client: HttpClient, method: Method, path: string, options: CallOptions): Promise<HttpAnswer> {
+  const until = performance.now() + (options.timeoutMs ?? timeoutMsDefault);
+  for (let pauseMs = pauseMinMs; ; pauseMs = Math.min(pauseMaxMs, 2 * pauseMs)) {
+    const answer = await client.call(method, path, options);
+    if (answer.ok || !isTransient(answer.rejection, method) || performance.now() + pauseMs >= until) return answer;
+    await sleep(pauseMs);
+  }
+}
+
+/** Nothing was done, and the cause usually ends by itself. A read without a leader is told at once: commands show that state. */
+const isTransient = ({ reason }: Rejection, method: Method): boolean =>
+  reason === "overloaded" || (reason === "no_leader" && method !== "GET");
 
 /** When no server has said anything, the hint is what an operator can do about that. */
 function failureOf(rejection: Rejection, fromServer: boolean): Failure {
