@@ -28,6 +28,11 @@ const long = [
   "disasters.process",
   "store/src/git/consolidate",
   "backup-line.process",
+  "cloud/kill.process",
+  "first-release-cloud.process",
+  "package/npm.process",
+  "systemd.process",
+  "released/data.process",
 ];
 
 export class LongFirst extends BaseSequencer {

@@ -1,10 +1,19 @@
-import { availableParallelism } from "node:os";
+import { availableParallelism, tmpdir } from "node:os";
 import { defineConfig } from "vitest/config";
 import { LongFirst } from "./long-first.ts";
+import { memoryFolder } from "./scratch.ts";
+
+const scratch = process.env["AETHER_TEST_SCRATCH"] ?? memoryFolder() ?? tmpdir();
+if (scratch === tmpdir()) console.warn(`all temporary folders are in ${scratch}: tests may stall each other's syncs`);
+
+const shared = {
+  setupFiles: [".ci/each-file.ts"],
+  env: { AETHER_TEST_SCRATCH: scratch, AETHER_TEST_DISK: tmpdir() },
+};
 
 /**
  * Two projects. `unit` shares one module graph between files, which is what makes it fast; `process` gives each file a
- * process of its own, because those tests start daemons, bind ports and send signals. They wait most of the time: three at a time.
+ * process of its own, because those tests start daemons, bind ports and send signals. They wait most of the time: four at a time.
  * What they start is what is shipped, the bundles, which start in less than half the CPU time of the sources: built before them.
  */
 export default defineConfig({
@@ -13,6 +22,7 @@ export default defineConfig({
     projects: [
       {
         test: {
+          ...shared,
           name: "unit",
           include: ["packages/*/src/**/*.test.ts", "bench/**/*.test.ts", ".ci/**/*.test.ts"],
           exclude: ["**/*.process.test.ts", "**/node_modules/**"],
@@ -20,16 +30,21 @@ export default defineConfig({
           // vitest leaves one core free if it is not told
           maxWorkers: availableParallelism(),
           isolate: false,
+          // Node runs the sources as they are: nothing is transformed, and no call goes through a getter. There is no vi.mock then.
+          experimental: { viteModuleRunner: false, nodeLoader: false },
           testTimeout: 60_000,
+          hookTimeout: 60_000,
+          expect: { poll: { timeout: 10_000 } },
         },
       },
       {
         test: {
+          ...shared,
           name: "process",
           include: ["packages/*/src/**/*.process.test.ts", ".ci/**/*.process.test.ts"],
           globalSetup: [".ci/build-first.ts"],
           pool: "forks",
-          maxWorkers: 3,
+          maxWorkers: 4,
           sequence: { groupOrder: 1 },
           testTimeout: 120_000,
           hookTimeout: 120_000,

@@ -14,6 +14,7 @@ import { canShift, fakeTime } from "@aether/node/testing/fake-time";
 import type { TestClient } from "@aether/node/testing/test-client";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { exit } from "../shell/failure.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 
 const box = new Operator("none", "");
@@ -165,7 +166,7 @@ it("in the foreground becomes the daemon, takes a suffix for a name that is take
   await until(deep, { duty: "on-duty", pid: running.process.pid ?? 0 });
   expect(read(`/proc/${running.process.pid}/cmdline`)).not.toContain("--token");
   await submit({ type: "RevokeAgent", id: /started node=(\S+-[0-9a-f]{6}) /.exec(running.stdout())?.[1] });
-  expect((await running.ended).code).toBe(72);
+  expectExit(await running.ended, 72);
   expect(await agent(`join --data-dir ${deep}`, exit.rejected)).toContain("was revoked");
 });
 

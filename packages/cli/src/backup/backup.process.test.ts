@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { BackupsAnswer, BackupTaken, RestoreAnswer, RestorePlan, SettingsAnswer } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
 import type { StatusView } from "../cluster/status.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 import { builtCommand } from "../testing/built-command.ts";
 
@@ -20,7 +21,7 @@ describe("backups of a cluster", () => {
   afterAll(() => operator.dispose());
   const run = (line: string) => operator.run(...line.split(" "));
   const set = async (key: string, value: unknown): Promise<void> => {
-    expect((await operator.run("settings", "set", key, JSON.stringify(value))).code).toBe(exit.done);
+    expectExit(await operator.run("settings", "set", key, JSON.stringify(value)), exit.done);
   };
   const value = async (key: string) => (await operator.run("settings", "get", key)).stdout.trim();
   const settings = async () => (await operator.json<SettingsAnswer>("settings", "list")).settings;
@@ -34,8 +35,8 @@ describe("backups of a cluster", () => {
       stdout: "",
       stderr: expect.stringContaining("aether backup trigger"),
     });
-    expect((await run("backup show")).code).toBe(exit.notFound);
-    expect((await run("backup restore --yes")).code).toBe(exit.notFound);
+    expectExit(await run("backup show"), exit.notFound);
+    expectExit(await run("backup restore --yes"), exit.notFound);
     expect((await run("cluster status")).stdout).toContain("\nno backup yet   no drill yet   backups by themselves are off\n");
   });
 
@@ -51,7 +52,7 @@ describe("backups of a cluster", () => {
     });
     await set("app/x", 2);
     await set("app/z", "new");
-    expect((await run("settings set cpu_warning 0.6")).code).toBe(exit.done);
+    expectExit(await run("settings set cpu_warning 0.6"), exit.done);
     second = await operator.json<BackupTaken>("backup", "trigger");
     expect(second).toMatchObject({ new: true, changed: 3, things: first.things + 1 });
     const later = await operator.run("backup", "trigger", "--detach");
@@ -188,8 +189,8 @@ describe("backups of a cluster", () => {
   it("are for viewers to look at, and for operators to ask for and restore", async () => {
     const viewer = operator.copyContexts((config) => config.replaceAll("operator.", "viewer."));
     const as = (line: string) => operator.begin(line.split(" "), { AETHER_HOME: viewer }).ended;
-    expect((await as("backup list")).code).toBe(exit.done);
-    expect((await as("backup diff HEAD")).code).toBe(exit.done);
+    expectExit(await as("backup list"), exit.done);
+    expectExit(await as("backup diff HEAD"), exit.done);
     for (const line of ["backup trigger", `backup restore ${first.commit} --yes`, "backup push"]) {
       expect(await as(line)).toMatchObject({ code: exit.rejected });
     }

@@ -5,6 +5,7 @@ import { lockPath } from "@aether/store/log/folder";
 import { lockFolder } from "@aether/store/log/level";
 import type { BackupsAnswer, BackupTaken } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 
 const toml = '[cluster]\nname = "{name}"\nsize = 1\n\n[cloud]\nprovider = "local"\n\n[backup]\nenabled = false\n';
@@ -13,8 +14,8 @@ describe("a drill", () => {
   const operator = new Operator("fleet", toml);
   let taken: BackupTaken;
   beforeAll(async () => {
-    expect((await operator.bootstrap()).code).toBe(exit.done);
-    expect((await operator.run("settings", "set", "app/x", '{"deep":["ä",1]}')).code).toBe(exit.done);
+    expectExit(await operator.bootstrap(), exit.done);
+    expectExit(await operator.run("settings", "set", "app/x", '{"deep":["ä",1]}'), exit.done);
     taken = await operator.json<BackupTaken>("backup", "trigger");
   });
   afterAll(() => operator.dispose());
@@ -58,7 +59,7 @@ describe("a drill", () => {
     const done = await drill("--from", `${copy}@${taken.commit.slice(0, 8)}`, "-o", "json").ended;
     expect(done.code, done.stderr).toBe(exit.done);
     expect(JSON.parse(done.stdout)).toMatchObject({ commit: taken.commit, sound: true, recorded: true });
-    expect((await drill("--from", "0123456789").ended).code).toBe(exit.notFound);
+    expectExit(await drill("--from", "0123456789").ended, exit.notFound);
   });
 
   it("of a repository that has rotted fails, says what is damaged, and the status warns of it", async () => {
@@ -72,7 +73,7 @@ describe("a drill", () => {
       writeFileSync(join(packs, name), bytes);
     }
     const failed = await drill("--from", `${copy}@${taken.commit}`).ended;
-    expect(failed.code).toBe(exit.failed);
+    expectExit(failed, exit.failed);
     expect(failed.stdout + failed.stderr).toMatch(/damaged|cannot be read/);
   });
 
@@ -80,7 +81,7 @@ describe("a drill", () => {
     const interrupted = drill();
     await interrupted.sees("[ 9/14]");
     interrupted.process.kill("SIGINT");
-    expect((await interrupted.ended).code).toBe(exit.interrupted);
+    expectExit(await interrupted.ended, exit.interrupted);
   });
 
   it("that was killed is cleared away by the next one", async () => {
@@ -89,7 +90,7 @@ describe("a drill", () => {
     killed.process.kill("SIGKILL");
     await killed.ended;
     expect(scratch()).toHaveLength(1);
-    expect((await drill().ended).code).toBe(exit.done);
+    expectExit(await drill().ended, exit.done);
   });
 
   it("whose process cannot be seen is left alone as long as it holds its folder", async () => {
@@ -97,10 +98,10 @@ describe("a drill", () => {
     const folder = join(operator.folder, "aether-drill-9999999-other");
     mkdirSync(folder);
     const lock = await lockFolder(lockPath(folder));
-    expect((await drill().ended).code).toBe(exit.done);
+    expectExit(await drill().ended, exit.done);
     expect(scratch()).toEqual(["aether-drill-9999999-other"]);
     await lock.release();
-    expect((await drill().ended).code).toBe(exit.done);
+    expectExit(await drill().ended, exit.done);
     expect(scratch()).toEqual([]);
   });
 
@@ -109,7 +110,7 @@ describe("a drill", () => {
     const running = drill("--every", "1s", "-o", "json");
     await expect.poll(() => running.stdout().split("\n").length, { timeout: 60_000, interval: 200 }).toBeGreaterThanOrEqual(3);
     running.process.kill("SIGINT");
-    expect((await running.ended).code).toBe(exit.interrupted);
+    expectExit(await running.ended, exit.interrupted);
     const results = running
       .stdout()
       .trimEnd()

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { BackupPlan, BackupTaken, RestoreAnswer } from "../context/api.ts";
 import type { StatusView } from "../cluster/status.ts";
 import { exit } from "../shell/failure.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { writeMany } from "../testing/many-settings.ts";
 import { Operator, type Running } from "../testing/operator.ts";
 
@@ -16,7 +17,7 @@ describe("a restore in many parts that is killed in the middle", { timeout: limi
   let first: BackupTaken;
   let second: BackupTaken;
   beforeAll(async () => {
-    expect((await operator.bootstrap()).code).toBe(exit.done);
+    expectExit(await operator.bootstrap(), exit.done);
     await writeMany(operator.home, many, "first");
     first = await operator.json<BackupTaken>("backup", "trigger");
     await writeMany(operator.home, many, "second");
@@ -61,7 +62,7 @@ describe("a restore in many parts that is killed in the middle", { timeout: limi
     if (ended.code === exit.done) expect(there).toBe(many);
     await again(second.commit);
     expect(await changed()).toBe(many);
-    expect((await operator.run("cluster", "start")).code).toBe(exit.done);
+    expectExit(await operator.run("cluster", "start"), exit.done);
     const { digests } = await operator.json<StatusView>("cluster", "status");
     expect(digests.equal).not.toBe(false);
   });
@@ -72,7 +73,7 @@ describe("a restore in many parts that is killed in the middle", { timeout: limi
     await underWay(running);
     for (const { pid } of members) if (pid !== undefined) process.kill(pid, "SIGKILL");
     const ended = await running.ended;
-    expect((await operator.run("cluster", "start")).code).toBe(exit.done);
+    expectExit(await operator.run("cluster", "start"), exit.done);
     const there = await changed();
     expect([0, many]).toContain(there);
     if (ended.code === exit.done) expect(there).toBe(0);

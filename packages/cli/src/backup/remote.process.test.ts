@@ -6,6 +6,7 @@ import { serveGit, type GitServer } from "@aether/store/git/testing/git-server";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { BackupTaken } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 
 const token = "a-token-nobody-sees";
@@ -57,7 +58,7 @@ describe("backups pushed to a git server of a company", () => {
   });
 
   it("arrive there, and nothing but the certificate of the authority's file is on the nodes", async () => {
-    expect((await run("settings set app/x 1")).code).toBe(exit.done);
+    expectExit(await run("settings set app/x 1"), exit.done);
     const { commit } = await operator.json<BackupTaken>("backup", "trigger");
     const pushed = await run("backup push");
     expect(pushed, pushed.stderr).toMatchObject({ code: exit.done });

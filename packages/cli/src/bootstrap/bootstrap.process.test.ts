@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { isAlive } from "@aether/cloud/local/process-table";
 import { exit } from "../shell/failure.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 import { stepNames } from "../home/journal.ts";
 
@@ -54,7 +55,7 @@ describe("a bootstrap that is killed at each of its twelve steps and run again",
   it("finds the ready cluster the next time, and changes nothing", async () => {
     const before = { journal: operator.journal(), instances: operator.instances() };
     const again = await operator.bootstrap();
-    expect(again.code).toBe(exit.done);
+    expectExit(again, exit.done);
     expect(again.stderr.match(/already there/g)?.length).toBeGreaterThanOrEqual(5);
     expect({ journal: operator.journal(), instances: operator.instances() }).toEqual(before);
   });
@@ -74,7 +75,7 @@ describe("a bootstrap that is killed at each of its twelve steps and run again",
     const second = await operator.bootstrap();
     first.process.kill("SIGCONT");
     expect(second).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining(`process ${first.process.pid}`) });
-    expect((await first.ended).code).toBe(exit.done);
+    expectExit(await first.ended, exit.done);
   });
 
   it("starts members again that were not running, as the same instances", async () => {
@@ -94,11 +95,11 @@ describe("a bootstrap that is killed at each of its twelve steps and run again",
       code: exit.rejected,
       stderr: expect.stringContaining("--yes"),
     });
-    expect((await operator.run("cluster", "destroy", "--yes")).code).toBe(exit.done);
+    expectExit(await operator.run("cluster", "destroy", "--yes"), exit.done);
     for (const { process: target } of before) expect(target !== null && isAlive(target)).toBe(false);
     expect(() => statSync(operator.clusterFolder)).toThrow(/ENOENT/);
     expect(await operator.json("context", "list")).toEqual({ current: null, contexts: [] });
-    expect((await operator.run("cluster", "destroy", "twelve", "--yes")).code).toBe(exit.notFound);
+    expectExit(await operator.run("cluster", "destroy", "twelve", "--yes"), exit.notFound);
   });
 });
 

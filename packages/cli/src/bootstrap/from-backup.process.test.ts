@@ -7,6 +7,7 @@ import type { EntryAnswer, MemberAnswer, SettingsAnswer } from "../context/api.t
 import { connectContext } from "../context/connection.ts";
 import { readContexts } from "../context/contexts.ts";
 import { exit, Failure } from "../shell/failure.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 import { stepNamesFromBackup } from "../home/journal.ts";
 
@@ -117,7 +118,7 @@ describe("a cluster that is made from a backup", () => {
       });
       const other = await from(killed, backup.old).ended;
       expect(other).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("aether backup restore") });
-      expect((await killed.bootstrap()).code).toBe(exit.done);
+      expectExit(await killed.bootstrap(), exit.done);
       expect(killed.journal()).toEqual(journal);
     });
   });
@@ -157,8 +158,8 @@ describe("a cluster that is made from a backup", () => {
     await begun.ended;
     const without = await named.bootstrap();
     expect(without).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("was begun from the backup") });
-    expect((await from(named, backup.newest).ended).code).toBe(exit.rejected);
-    expect((await from(named, backup.old.slice(0, 12)).ended).code).toBe(exit.done);
+    expectExit(await from(named, backup.newest).ended, exit.rejected);
+    expectExit(await from(named, backup.old.slice(0, 12)).ended, exit.done);
     const now = await settings(named);
     expect([now.get("app/x"), now.get("cpu_warning"), now.has("disk_critical")]).toEqual([1, 0.75, true]);
   });
@@ -177,14 +178,14 @@ describe("a cluster that is made from a backup", () => {
     const bootstrap = (place: string) => none.run("cluster", "bootstrap", "--config", none.file, "--from-backup", place);
     const damaged = await bootstrap(copy);
     expect(damaged).toMatchObject({ code: exit.failed, stderr: expect.stringMatching(/damaged|cannot be read/) });
-    expect((await bootstrap(`${backup.source.dir}@0123456789`)).code).toBe(exit.notFound);
-    expect((await bootstrap(join(none.folder, "nothing"))).code).toBe(exit.usage);
-    expect((await bootstrap("ssh://git.example/x")).code).toBe(exit.usage);
+    expectExit(await bootstrap(`${backup.source.dir}@0123456789`), exit.notFound);
+    expectExit(await bootstrap(join(none.folder, "nothing")), exit.usage);
+    expectExit(await bootstrap("ssh://git.example/x"), exit.usage);
     expect(none.instances()).toEqual([]);
     expect(existsSync(join(none.clusterFolder, "pki"))).toBe(false);
     // What could not be taken does not stand in the way of what can.
     const place = `${backup.source.dir}@${backup.newest}`;
-    expect((await bootstrap(place)).code).toBe(exit.done);
+    expectExit(await bootstrap(place), exit.done);
   });
 
   it("is made from a git server, with a token that nobody sees", async () => {
@@ -225,8 +226,8 @@ describe("a cluster that is made from a backup", () => {
 
   it("refuses the nodes and operators of another cluster, though it has its name and its state, and they refuse it", async () => {
     const [first, second] = [operator("twins"), operator("twins")];
-    expect((await from(first).ended).code).toBe(exit.done);
-    expect((await from(second).ended).code).toBe(exit.done);
+    expectExit(await from(first).ended, exit.done);
+    expectExit(await from(second).ended, exit.done);
     const contextOf = async (one: Operator) => {
       const [context] = (await readContexts(one.home)).contexts;
       if (context === undefined) throw new Error("there is a context");

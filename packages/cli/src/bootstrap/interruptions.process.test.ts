@@ -5,6 +5,7 @@ import { afterAll, describe, expect, it } from "vitest";
 import { isPortFree } from "@aether/cloud/local/ports";
 import { isAlive } from "@aether/cloud/local/process-table";
 import { exit } from "../shell/failure.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 
 const fixtures = join(import.meta.dirname, "../../../../fixtures/clusters");
@@ -43,7 +44,7 @@ describe("a bootstrap that cannot go on", () => {
   it("reports every fault of the file at once, with its place, and makes nothing", async () => {
     const broken = operator("broken", '[cluster]\nname = "Broken!"\nsiez = 3\n\n[cloud]\nprovider = "lcoal"\n');
     const ended = await broken.bootstrap();
-    expect(ended.code).toBe(exit.usage);
+    expectExit(ended, exit.usage);
     for (const text of [
       "cluster.toml:2:",
       "cluster.name",
@@ -55,13 +56,13 @@ describe("a bootstrap that cannot go on", () => {
       expect(ended.stderr).toContain(text);
     }
     expect(existsSync(broken.home)).toBe(false);
-    expect((await broken.run("cluster", "bootstrap", "--config", "/nowhere.toml")).code).toBe(exit.usage);
+    expectExit(await broken.run("cluster", "bootstrap", "--config", "/nowhere.toml"), exit.usage);
   });
 
   it("takes the operator guide's file as it stands, and says which credentials it needs", async () => {
     const guide = operator("guide", readFileSync(join(fixtures, "guide.toml"), "utf8"));
     const ended = await guide.begin(["cluster", "bootstrap", "--config", guide.file], secretVariable).ended;
-    expect(ended.code).toBe(exit.failed);
+    expectExit(ended, exit.failed);
     for (const word of ["production: 5 nodes, provider hetzner", "step 3/12, preflight", "HCLOUD_TOKEN is not set"])
       expect(ended.stderr).toContain(word);
     expect(ended.stderr).toContain("exists now: no instance");
@@ -70,7 +71,7 @@ describe("a bootstrap that cannot go on", () => {
   it("names the secret that is missing and where it was looked for, and goes on when it is there", async () => {
     const secret = operator("secret", toml(secretLine, 1));
     const without = await secret.bootstrap();
-    expect(without.code).toBe(exit.usage);
+    expectExit(without, exit.usage);
     expect(without.stderr).toContain("AETHER_SECRET_CLUSTER_SECRET");
     expect(without.stderr).toContain("step 2/12");
     expect(secret.instances()).toEqual([]);
@@ -89,7 +90,7 @@ describe("a bootstrap that cannot go on", () => {
       code: exit.rejected,
       stderr: expect.stringContaining("is not the one that secret was made with"),
     });
-    expect((await secret.run("cluster", "destroy", "--yes")).code).toBe(exit.done);
+    expectExit(await secret.run("cluster", "destroy", "--yes"), exit.done);
   });
 
   it("names a port that is taken before anything is provisioned, and takes it when it is free again", async () => {
@@ -98,14 +99,14 @@ describe("a bootstrap that cannot go on", () => {
     const server = await listen(base + 1);
     const ended = await ports.bootstrap();
     await new Promise((resolve) => server.close(resolve));
-    expect(ended.code).toBe(exit.failed);
+    expectExit(ended, exit.failed);
     expect(ended.stderr).toContain(`port ${base + 1} on 127.0.0.1 is in use`);
     expect(ended.stderr).toContain("exists now: no instance");
     expect(ended.stderr).toContain("go on: run the same command again; clean up: aether cluster destroy ports --yes");
     const again = await ports.bootstrap();
-    expect(again.code).toBe(exit.done);
+    expectExit(again, exit.done);
     expect(ports.instances().map(({ address }) => address)).toEqual([0, 1, 2].map((at) => `127.0.0.1:${base + at}`));
-    expect((await ports.run("cluster", "destroy", "--yes")).code).toBe(exit.done);
+    expectExit(await ports.run("cluster", "destroy", "--yes"), exit.done);
   });
 });
 
@@ -119,7 +120,7 @@ describe("a bootstrap that is interrupted", () => {
     await run.sees("[ 7/12]");
     run.process.kill("SIGINT");
     const ended = await run.ended;
-    expect(ended.code).toBe(exit.interrupted);
+    expectExit(ended, exit.interrupted);
     expect(ended.stderr).toContain(
       "interrupted; go on: run the same command again; clean up: aether cluster destroy midway --yes",
     );
@@ -163,6 +164,6 @@ describe("a bootstrap that is interrupted", () => {
       });
     }
     writeFileSync(path, whole);
-    expect((await operator.bootstrap()).code).toBe(exit.done);
+    expectExit(await operator.bootstrap(), exit.done);
   });
 });

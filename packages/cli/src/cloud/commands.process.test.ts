@@ -6,6 +6,7 @@ import { FakeHetzner } from "@aether/cloud/testing/hetzner/fake";
 import { fakeDefaults } from "@aether/cloud/testing/hetzner/options";
 import { noMachines, type Machines } from "@aether/cloud/testing/machines";
 import { exit } from "../shell/failure.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import type { Running } from "../testing/operator.ts";
 import { CloudStage } from "../testing/cloud-stage.ts";
 import { aws, azure, gcp, hetzner, type Vendor } from "../testing/cloud-vendors.ts";
@@ -136,7 +137,7 @@ describe("a bootstrap that cloud check calls NO", () => {
       ["cx31 is withdrawn", 'cx33 has 4 vCPU, 8 GB: [cloud] instance_type = "cx33"'],
     ]);
     const refused = await there.run("cluster", "bootstrap", "--config", bad);
-    expect(refused.code).toBe(exit.failed);
+    expectExit(refused, exit.failed);
     for (const { check, detail, hint } of wrong)
       for (const words of [check, detail, hint]) expect(refused.stderr).toContain(words);
     expect(there.vendor.living()).toEqual([]);
@@ -175,7 +176,7 @@ describe("a bootstrap that the vendor stops", () => {
     const room = { fsn1: 1, nbg1: 1 };
     const there = await open({ room });
     const full = await bootstrapInVain(there);
-    expect(full.code).toBe(exit.failed);
+    expectExit(full, exit.failed);
     expect(full.stderr).toMatch(/there is room for n\d nowhere: cx23 in (fsn1|nbg1): resource_unavailable.*; cx23 in /);
     expect(there.vendor.living()).toHaveLength(2);
     room.nbg1 = 5;
@@ -256,7 +257,7 @@ describe("cluster destroy in a cloud", () => {
     there.vendor.fake.servers.clear();
     const refused = await there.run("cluster", "destroy", "prod", "--yes");
     expect(refused).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("--at-most 0") });
-    expect((await there.run("cluster", "destroy", "prod", "--yes", "--at-most", "0")).code).toBe(exit.done);
+    expectExit(await there.run("cluster", "destroy", "prod", "--yes", "--at-most", "0"), exit.done);
   });
 
   it("refuses to delete more than the cluster can have, until a person has looked", async () => {
@@ -269,7 +270,7 @@ describe("cluster destroy in a cloud", () => {
     const refused = await there.run("cluster", "destroy", "prod", "--yes");
     expect(refused).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("--at-most") });
     expect(there.vendor.living()).toHaveLength(5);
-    expect((await there.run("cluster", "destroy", "prod", "--yes", "--at-most", "5")).code).toBe(exit.done);
+    expectExit(await there.run("cluster", "destroy", "prod", "--yes", "--at-most", "5"), exit.done);
     expect(there.vendor.living()).toEqual([]);
   });
 });
@@ -370,7 +371,7 @@ describe("cloud check", () => {
     const there = await open();
     const env = { ...there.env, HCLOUD_TOKEN: fakeDefaults.readOnlyToken };
     const ended = await there.operator.begin(["cloud", "check", "--config", there.operator.file], env).ended;
-    expect(ended.code).toBe(exit.failed);
+    expectExit(ended, exit.failed);
     expect(ended.stdout).toMatch(/the token may create\s+NO/);
     expect(ended.stdout + ended.stderr).not.toContain(fakeDefaults.readOnlyToken);
   });

@@ -8,6 +8,7 @@ import { deriveCa } from "@aether/node/identity/cluster-ca";
 import type { EntryAnswer, NodesAnswer, SettingAnswer, SettingsAnswer } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
 import { builtCommand } from "../testing/built-command.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 import { lostWrites, startStream } from "../testing/stream-of-writes.ts";
 import type { ClusterView, MemberView } from "../members/members.ts";
@@ -32,7 +33,7 @@ describe("a cluster in an operator's hands", () => {
     Object.fromEntries((await operator.json<NodesAnswer>("node", "list")).nodes.map((node) => [node.name, node.duty]));
   const entries = async (...flags: readonly string[]): Promise<readonly EntryAnswer[]> => {
     const ended = await operator.run("events", "-o", "json", ...flags);
-    expect(ended.code).toBe(exit.done);
+    expectExit(ended, exit.done);
     return ended.stdout
       .split("\n")
       .filter(Boolean)
@@ -83,8 +84,8 @@ describe("a cluster in an operator's hands", () => {
     expect(second).toMatchObject({ value: { en: "hi" }, version: 2 });
     const stale = await operator.run("settings", "set", "site.motto", "x", "--if-version", "1");
     expect(stale).toMatchObject({ code: exit.rejected, stdout: "", stderr: expect.stringMatching(/^error: .*\n(hint: .*\n)?$/) });
-    expect((await operator.run("settings", "get", "site.nothing")).code).toBe(exit.notFound);
-    expect((await operator.run("settings", "set", "Bad Key", "1")).code).toBe(exit.usage);
+    expectExit(await operator.run("settings", "get", "site.nothing"), exit.notFound);
+    expectExit(await operator.run("settings", "set", "Bad Key", "1"), exit.usage);
     expect((await operator.run("settings", "list")).stdout).toMatch(/site\.motto +\{"en":"hi"\} +2 /);
   });
 
@@ -93,7 +94,7 @@ describe("a cluster in an operator's hands", () => {
     expect((await operator.run("thresholds", "set", "cpu_warnig", "0.7")).stderr).toContain(
       "did you mean: aether thresholds set cpu_warning 0.7",
     );
-    expect((await operator.run("thresholds", "set", "cpu_warning", "75")).code).toBe(exit.usage);
+    expectExit(await operator.run("thresholds", "set", "cpu_warning", "75"), exit.usage);
     const above = await operator.run("thresholds", "set", "cpu_warning", "0.95");
     expect([exit.usage, exit.rejected]).toContain(above.code);
     expect((await operator.run("thresholds", "list")).stdout).toMatch(/cpu_warning +0\.75/);
@@ -110,7 +111,7 @@ describe("a cluster in an operator's hands", () => {
     ]);
     expect(await entries("--from", String(all[2]?.index), "--limit", "2")).toEqual(all.slice(2, 4));
     expect((await operator.run("history", "node/n2")).stdout).toMatch(/NodeJoined n2/);
-    expect((await operator.run("history", "node/n99")).code).toBe(exit.notFound);
+    expectExit(await operator.run("history", "node/n99"), exit.notFound);
   });
 
   it("follows events as they commit", async () => {
@@ -118,7 +119,7 @@ describe("a cluster in an operator's hands", () => {
     const follower = operator.begin(["events", "--follow", "--from", String(index + 1), "--limit", "1", "-o", "json"]);
     const written = await operator.json<SettingAnswer>("settings", "set", "site.live", "1");
     const ended = await follower.ended;
-    expect(ended.code).toBe(exit.done);
+    expectExit(ended, exit.done);
     expect((JSON.parse(ended.stdout) as EntryAnswer).index).toBeLessThanOrEqual(written.index);
   });
 
@@ -174,7 +175,7 @@ describe("a cluster in an operator's hands", () => {
     expect((await asViewer("settings", "get", "cpu_warning")).stdout).toBe("0.75\n");
     expect(await asViewer("settings", "set", "cpu_warning", "0.5")).toMatchObject({ code: exit.rejected });
     expect((await operator.run("settings", "get", "cpu_warning")).stdout).toBe("0.75\n");
-    expect((await operator.run("node", "show", "n9")).code).toBe(exit.notFound);
+    expectExit(await operator.run("node", "show", "n9"), exit.notFound);
     // Its instances are processes of the computer with the journal.
     const noJournal = { code: exit.notFound, stderr: expect.stringContaining("can only be managed where it was bootstrapped") };
     expect(await asViewer("cluster", "scale", "--nodes", "4")).toMatchObject(noJournal);
@@ -223,8 +224,8 @@ describe("a cluster in an operator's hands", () => {
     expect(second).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("error: node n3") });
     expect(await operator.json("node", "undrain", "n2")).toMatchObject({ name: "n2", duty: "on-duty" });
     expect((await operator.run("node", "show", "n2")).stdout).toContain("disk swap");
-    expect((await operator.run("node", "shutdown", "n2")).code).toBe(exit.rejected);
-    expect((await operator.run("node", "shutdown", "n2", "--force")).code).toBe(exit.usage);
+    expectExit(await operator.run("node", "shutdown", "n2"), exit.rejected);
+    expectExit(await operator.run("node", "shutdown", "n2", "--force"), exit.usage);
   });
 
   it("goes on when its leader is killed under a stream of writes, shows it as dead, and takes it back with start", async () => {
@@ -234,7 +235,7 @@ describe("a cluster in an operator's hands", () => {
     process.kill(victim.pid ?? 0, "SIGKILL");
     await expect.poll(async () => (await status()).leader, { timeout: 20_000 }).not.toBe(leader);
     await expect.poll(async () => (await status()).quorum.holds, { timeout: 20_000 }).toBe(true);
-    expect((await operator.run("settings", "set", "site.after", "kill")).code).toBe(exit.done);
+    expectExit(await operator.run("settings", "set", "site.after", "kill"), exit.done);
     expect(await member(victim.name)).toMatchObject({ role: "unknown", applied: null, state: "ended by itself", answers: false });
     const started = await operator.json<{ started: readonly string[] }>("cluster", "start");
     expect(started).toMatchObject({ started: [victim.name] });
@@ -247,7 +248,7 @@ describe("a cluster in an operator's hands", () => {
 
   it("is stopped and started as a whole, with the same state", async () => {
     const before = await operator.json<SettingAnswer>("settings", "get", "site.after");
-    expect((await operator.run("cluster", "stop")).code).toBe(exit.done);
+    expectExit(await operator.run("cluster", "stop"), exit.done);
     const dark = await status();
     expect(dark).toMatchObject({ leader: null, quorum: { answering: 0, holds: false } });
     expect(dark.members.map(({ state }) => state)).toEqual(["stopped", "stopped", "stopped"]);
@@ -257,7 +258,7 @@ describe("a cluster in an operator's hands", () => {
     });
     expect(await operator.json("cluster", "start")).toMatchObject({ started: ["n1", "n2", "n3"] });
     expect(await operator.json("settings", "get", "site.after")).toEqual(before);
-    expect((await operator.run("audit", "verify")).code).toBe(exit.done);
+    expectExit(await operator.run("audit", "verify"), exit.done);
   });
 
   it("grows to five and shrinks to three again under a stream of writes, and does nothing when it is asked for what it has", async () => {

@@ -10,6 +10,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { StatusView } from "../cluster/status.ts";
 import { exit } from "../shell/failure.ts";
 import { builtCommand, compileCache } from "../testing/built-command.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 
 const toml = (size: number): string => `[cluster]\nname = "{name}"\nsize = ${size}\n[cloud]\nprovider = "local"\n`;
@@ -114,7 +115,7 @@ describe.runIf(canShift)("a cluster as the years pass", { timeout: 180_000 }, ()
       expect(expired.stderr).toMatch(/certificate of admin expired at .*\nhint: .*aether cluster bootstrap/);
       const refused = await admin.run("cluster", "recover", "--from-member", "n3", "--yes");
       expect(refused.stderr).toContain("years is not lost: of its 3 voters n1, n2 answer");
-      expect(refused.code).toBe(exit.rejected);
+      expectExit(refused, exit.rejected);
     });
   });
 

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import type { StatusView } from "../cluster/status.ts";
 import type { EntryAnswer, Written } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { writeMany } from "../testing/many-settings.ts";
 import { Operator, type Running } from "../testing/operator.ts";
 
@@ -26,7 +27,7 @@ async function follow(operator: Operator, ...words: readonly string[]): Promise<
 
 describe("events of three members", patient, () => {
   const operator = new Operator("events", toml(3));
-  beforeAll(async () => expect((await operator.bootstrap()).code).toBe(exit.done), patient.timeout);
+  beforeAll(async () => expectExit(await operator.bootstrap(), exit.done), patient.timeout);
   afterAll(() => operator.dispose());
   const shown = async (...words: readonly string[]) => entriesOf((await operator.run(...words, "-o", "json")).stdout);
 
@@ -67,7 +68,7 @@ describe("events of three members", patient, () => {
 
 describe("events of a member that keeps little", patient, () => {
   const operator = new Operator("brief", `${toml(1)}[history]\nkeep = 1000\n`);
-  beforeAll(async () => expect((await operator.bootstrap()).code).toBe(exit.done), patient.timeout);
+  beforeAll(async () => expectExit(await operator.bootstrap(), exit.done), patient.timeout);
   afterAll(() => operator.dispose());
   const large = { keyOf: () => "large", bytes: 60_000 };
 

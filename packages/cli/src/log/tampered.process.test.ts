@@ -9,6 +9,7 @@ import { encodeEntry, decodeEntry } from "@aether/store/events/entry-codec";
 import { formatLog, openLog } from "@aether/store/log/open";
 import type { ClusterView } from "../members/members.ts";
 import { exit } from "../shell/failure.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 
 const toml = readFileSync(join(import.meta.dirname, "../../../../fixtures/clusters/local.toml"), "utf8");
@@ -79,7 +80,7 @@ describe("a log that was rewritten on one machine, with all its checksums repair
     const started = await operator.run("cluster", "start");
     expect(started.stderr).not.toContain("error");
     const proof = await operator.run("audit", "verify", "--member", victim.name);
-    expect(proof.code).toBe(exit.failed);
+    expectExit(proof, exit.failed);
     expect(proof.stderr).toContain(`the log of ${victim.name} is NOT what was written`);
     expect(first).toBeGreaterThan(1);
   });
@@ -91,17 +92,17 @@ describe("a log that was rewritten on one machine, with all its checksums repair
     const upTo = String(Math.min(...whole.members.map((one) => one.applied ?? Number.MAX_SAFE_INTEGER), first - 1));
     const proof = await operator.run("audit", "verify", "--member", honest?.name ?? "", "--to", upTo);
     expect(proof.stderr).not.toContain("NOT what was written");
-    expect(proof.code).toBe(exit.done);
+    expectExit(proof, exit.done);
   });
 
   it("fails it as well when the state was thrown away, so that all of it was derived from the forged entries", async () => {
-    expect((await operator.run("cluster", "stop")).code).toBe(exit.done);
+    expectExit(await operator.run("cluster", "stop"), exit.done);
     expect(existsSync(join(victim.dataDir, "state"))).toBe(true);
     rmSync(join(victim.dataDir, "state"), { recursive: true });
     const starting = operator.begin(["cluster", "start"]);
     await starting.ended;
     const proof = await operator.run("audit", "verify");
-    expect(proof.code).toBe(exit.failed);
+    expectExit(proof, exit.failed);
     expect(proof.stderr).toMatch(/NOT what was written|recorded another digest/);
   });
 });

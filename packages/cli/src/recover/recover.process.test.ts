@@ -15,6 +15,7 @@ import type { ClusterView } from "../members/members.ts";
 import { findDaemon } from "../bundle/find-daemon.ts";
 import { settingPath } from "../settings/setting.ts";
 import { exit, Failure } from "../shell/failure.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 
 const local = readFileSync(join(import.meta.dirname, "../../../../fixtures/clusters/local.toml"), "utf8");
@@ -96,16 +97,16 @@ describe("a cluster of which one disk is left", () => {
     expect(readdirSync(dataOf("n2"))).not.toContain("recovering");
     const unknown = await operator.run("cluster", "recover", "--from-member", "n9", "--yes");
     expect(unknown).toMatchObject({ code: exit.notFound, stderr: expect.stringContaining("n1, n2, n3") as string });
-    expect((await operator.run("cluster", "start")).code).toBe(exit.done);
+    expectExit(await operator.run("cluster", "start"), exit.done);
     await killAll(operator, ["n1", "n3"]);
     const inUse = async (): Promise<string> => {
       const ended = await operator.run(...recover);
-      expect(ended.code).toBe(exit.rejected);
+      expectExit(ended, exit.rejected);
       return ended.stderr;
     };
     // Until it notices that it is alone it may think that somebody leads.
     await expect.poll(inUse, { timeout: 20_000 }).toContain("a daemon runs on it");
-    expect((await operator.run("cluster", "start")).code).toBe(exit.done);
+    expectExit(await operator.run("cluster", "start"), exit.done);
   });
 
   it("is not recovered while members run that do not take this operator's certificate, and --yes does not change that", async () => {
@@ -128,7 +129,7 @@ describe("a cluster of which one disk is left", () => {
       for (const [at, file] of files.entries()) writeFileSync(file, before[at] ?? "");
     }
     expect(readdirSync(dataOf("n2"))).not.toContain("recovering");
-    expect((await operator.run("cluster", "start")).code).toBe(exit.done);
+    expectExit(await operator.run("cluster", "start"), exit.done);
   });
 
   it("loses all members under load, and two of the disks", async () => {
@@ -269,8 +270,8 @@ describe("a cluster of which one disk is left", () => {
       [6, "n5", "on-duty"],
     ]);
     await killAll(operator, ["n2"]);
-    expect((await operator.run("settings", "set", "after", "1")).code).toBe(exit.done);
-    expect((await operator.run("cluster", "start")).code).toBe(exit.done);
+    expectExit(await operator.run("settings", "set", "after", "1"), exit.done);
+    expectExit(await operator.run("cluster", "start"), exit.done);
     const proofs = ["n2", "n4", "n5"].map((name) => operator.json<{ verified: boolean }>("audit", "verify", "--member", name));
     expect(await Promise.all(proofs)).toMatchObject([{ verified: true }, { verified: true }, { verified: true }]);
     const values = new Map((await settings()).settings.map(({ key }) => [key, true]));
@@ -327,8 +328,8 @@ describe("a disk that was brought from another computer", () => {
     expect(await here.json<ClusterView>("cluster", "status")).toMatchObject({ name: "brought", id: outcome.id, leader: "n2" });
     expect(readdirSync(disk)).not.toContain("recovered.json");
     expect((await lastOf(disk, outcome.oldId, 2)).last).toBe(outcome.upTo);
-    expect((await here.run("audit", "verify")).code).toBe(exit.done);
-    expect((await here.run("cluster", "destroy", "--yes")).code).toBe(exit.done);
+    expectExit(await here.run("audit", "verify"), exit.done);
+    expectExit(await here.run("cluster", "destroy", "--yes"), exit.done);
   });
 });
 

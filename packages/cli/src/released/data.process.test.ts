@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { BackupsAnswer, BackupTaken, RestoreAnswer } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { folderOf, releaseFixtures } from "../testing/release-fixtures.ts";
 import { ReleasedCluster } from "../testing/released-cluster.ts";
 
@@ -83,11 +84,11 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
   it("goes on: it is written to, backed up, pushed, restored and undone", async () => {
     // Its log names the remote where it was then.
     if (release.featureLevel >= 2) await cluster.json("cluster", "apply", "--yes", "--config", cluster.file);
-    expect((await cluster.run("node", "undrain", "n2")).code).toBe(exit.done);
-    expect((await cluster.run("settings", "set", "app/new", "[1]", "--if-version", "0")).code).toBe(exit.done);
+    expectExit(await cluster.run("node", "undrain", "n2"), exit.done);
+    expectExit(await cluster.run("settings", "set", "app/new", "[1]", "--if-version", "0"), exit.done);
     const taken = await cluster.json<BackupTaken>("backup", "trigger");
     expect(taken).toMatchObject({ new: true, changed: 2 });
-    expect((await cluster.run("backup", "push")).code).toBe(exit.done);
+    expectExit(await cluster.run("backup", "push"), exit.done);
     expect(await cluster.json<BackupsAnswer>("backup", "list")).toMatchObject({
       pushed: { commit: taken.commit, remote: cluster.remote },
     });

@@ -7,6 +7,7 @@ import { json } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { MemberAnswer, SettingAnswer, SettingsAnswer } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { currentClient, writeMany } from "../testing/many-settings.ts";
 import { Operator } from "../testing/operator.ts";
 
@@ -15,7 +16,7 @@ const keysOf = ({ settings }: SettingsAnswer): readonly string[] => settings.map
 
 describe("settings of any text and size", { timeout: 120_000 }, () => {
   const operator = new Operator("settings", toml);
-  beforeAll(async () => expect((await operator.bootstrap()).code).toBe(exit.done), 120_000);
+  beforeAll(async () => expectExit(await operator.bootstrap(), exit.done), 120_000);
   afterAll(() => operator.dispose());
 
   /** As any HTTP client would, with the body's text as it is. */

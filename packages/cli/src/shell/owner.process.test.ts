@@ -4,6 +4,7 @@ import { chownSync, lstatSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { builtCommand } from "../testing/built-command.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { Operator, type Ended } from "../testing/operator.ts";
 import { exit } from "./failure.ts";
 
@@ -42,7 +43,7 @@ describe.runIf(canOthersRun)("root", () => {
   it("that stops and starts somebody's cluster does it as that somebody, who then goes on with it", async () => {
     const stopped = await operator.run("cluster", "stop");
     expect(stopped).toMatchObject({ code: exit.done, stderr: expect.stringContaining(`this runs as user ${owner}`) as string });
-    expect((await operator.run("cluster", "start")).code).toBe(exit.done);
+    expectExit(await operator.run("cluster", "start"), exit.done);
     expect([...uidsIn(operator.home)]).toEqual([owner]);
     expect(uidOfDaemon()).toBe(owner);
     for (const words of [

@@ -8,6 +8,7 @@ import { join, resolve } from "node:path";
 import { serveFake, type FaultPlan, type ServedFake } from "@aether/cloud/testing/http-fake";
 import type { Machines } from "@aether/cloud/testing/machines";
 import { openMachineRoom, type MachineRoom, type MachineRoomOptions } from "@aether/node/testing/machine-room";
+import { compileCache } from "./built-command.ts";
 import type { Vendor } from "./cloud-vendors.ts";
 import { Operator, type Ended, type Running } from "./operator.ts";
 
@@ -52,7 +53,7 @@ export class CloudStage<V extends Vendor> {
     const served = [await serveFake(vendor.fake, vendor.prefix, plan)];
     if (vendor.metadata !== undefined) served.push(await serveFake(vendor.metadata, "", () => undefined));
     const [api, metadata] = served;
-    machineEnv = vendor.machineEnv(metadata?.url ?? "");
+    machineEnv = { ...vendor.machineEnv(metadata?.url ?? ""), NODE_COMPILE_CACHE: compileCache };
     const env = {
       ...vendor.operatorEnv(api?.url ?? "", folder),
       AETHER_CLOUD_PACE: pace,

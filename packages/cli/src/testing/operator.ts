@@ -60,6 +60,7 @@ export class Operator {
         HOME: this.folder,
         AETHER_HOME: this.home,
         NODE_COMPILE_CACHE: compileCache,
+        TMPDIR: tmpdir(),
         ...this.env,
         ...env,
       },

@@ -45,6 +45,7 @@ export class PageShell {
       HOME: home,
       USER: "admin",
       NODE_COMPILE_CACHE: compileCache,
+      TMPDIR: tmpdir(),
       GIT_CONFIG_NOSYSTEM: "1",
       GIT_PAGER: "cat",
       LC_ALL: "C.UTF-8",

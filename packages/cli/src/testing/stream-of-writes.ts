@@ -21,7 +21,7 @@ export interface StreamOfWrites {
 }
 
 /** Writes `stream.0`, `stream.1`, … until it is stopped, as the operator of the current context. */
-export async function startStream(home: string, pauseMs = 0): Promise<StreamOfWrites> {
+export async function startStream(home: string, pauseMs = 10): Promise<StreamOfWrites> {
   const { contexts, current } = await readContexts(home);
   const context = contexts.find(({ name }) => name === current);
   if (context === undefined) throw new Error("there is no current context");

@@ -8,6 +8,7 @@ import { exit } from "../shell/failure.ts";
 import { builtCommand } from "../testing/built-command.ts";
 import { CloudStage } from "../testing/cloud-stage.ts";
 import { aws, type Vendor } from "../testing/cloud-vendors.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { installFirstRelease, makeFirstBundle, makeTestBundle } from "../testing/releases.ts";
 import { version } from "../version.ts";
 
@@ -67,7 +68,7 @@ describe("a cluster of commit 6fca4e5 in a cloud", { timeout: 240_000 }, () => {
   });
 
   it("gives no entries to a new machine of the old bundle once it is finalized, until that is upgraded too", async () => {
-    expect((await stage.run("cluster", "upgrade", "--finalize")).code).toBe(exit.done);
+    expectExit(await stage.run("cluster", "upgrade", "--finalize"), exit.done);
     await stage.run("cluster", "scale", "--nodes", "2", "--timeout", "1s");
     const logs = () => [...stage.room.machines.values()].map(({ logFile }) => readFileSync(logFile, "utf8")).join("");
     await expect.poll(logs, { timeout: 60_000, interval: 500 }).toContain("peer-too-old");

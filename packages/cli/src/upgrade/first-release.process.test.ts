@@ -7,6 +7,7 @@ import type { StatusView } from "../cluster/status.ts";
 import type { SettingsAnswer } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
 import { builtCommand } from "../testing/built-command.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { Operator, type Ended } from "../testing/operator.ts";
 import { installFirstRelease } from "../testing/releases.ts";
 import { lostWrites, startStream, type StreamOfWrites } from "../testing/stream-of-writes.ts";
@@ -98,6 +99,6 @@ describe("a running cluster of commit 6fca4e5", { timeout: 240_000 }, () => {
     await expect
       .poll(status)
       .toMatchObject({ digests: { equal: true }, upgrade: null, members: [{ id: 1 }, { id: 2 }, { id: 3 }] });
-    expect((await operator.run("audit", "verify")).code).toBe(exit.done);
+    expectExit(await operator.run("audit", "verify"), exit.done);
   });
 });

@@ -10,6 +10,7 @@ import { ReleaseFolder } from "@aether/node/release/folder";
 import type { StatusView } from "../cluster/status.ts";
 import type { SettingsAnswer } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
+import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 import { makeTestBundle, type Changes } from "../testing/releases.ts";
 import { lostWrites, startStream, type StreamOfWrites } from "../testing/stream-of-writes.ts";
@@ -107,7 +108,7 @@ describe("a member goes back by itself, and the upgrade stops and says why", { t
     const { supervisor, child } = (await trial())!;
     running.process.kill("SIGKILL");
     process.kill(supervisor!.pid, "SIGKILL");
-    expect((await operator.run("cluster", "start")).code).toBe(exit.done);
+    expectExit(await operator.run("cluster", "start"), exit.done);
     expect(isAlive(child!)).toBe(false);
     await expect.poll(async () => (await status()).upgrade?.waitsFor).toContain(`${node} went back: the member was killed`);
     expect((await upgrade("--back")).stdout).toContain(`runs ${version} already`);
@@ -127,13 +128,13 @@ describe("a good release", { timeout: 240_000 }, () => {
     try {
       expect(await operator.json("version", "--check", file)).toMatchObject({ fits: true, release });
       expect(await upgrade("--to", url + "0".repeat(64))).toMatchObject(failure(exit.rejected, `has the digest ${sha256}`));
-      expect((await operator.run("node", "drain", "n2")).code).toBe(exit.done);
+      expectExit(await operator.run("node", "drain", "n2"), exit.done);
       for (const ended of await Promise.all([upgrade("--to", url + sha256), upgrade("--to", file)]))
         expect(ended.code, ended.stderr).toBe(exit.done);
     } finally {
       server.close();
     }
-    expect((await operator.run("node", "undrain", "n2")).code).toBe(exit.done);
+    expectExit(await operator.run("node", "undrain", "n2"), exit.done);
     await expect.poll(status).toMatchObject({ featureLevel, members: pids.map((pid) => ({ pid, version: "91.0.0" })) });
     const history = (await operator.run("history", "upgrade/next", "-o", "json")).stdout;
     expect(history.match(/"MemberUpgraded"/g)).toHaveLength(3);
@@ -163,7 +164,7 @@ describe("a good release", { timeout: 240_000 }, () => {
   });
 
   it("leaves a cluster whose new members keep its version, whatever is installed later", async () => {
-    expect((await operator.run("cluster", "scale", "--nodes", "4")).code).toBe(exit.done);
+    expectExit(await operator.run("cluster", "scale", "--nodes", "4"), exit.done);
     const { current } = await new ReleaseFolder(dataOf("n1")).selection();
     expect(current).toContain(version);
     await expect.poll(() => new ReleaseFolder(dataOf("n4")).selection()).toMatchObject({ current });

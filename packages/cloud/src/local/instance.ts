@@ -126,10 +126,11 @@ async function end(options: InstanceOptions, record: InstanceRecord, target: Pro
   throw tooLate(options, `delete ${record.name}`, `process ${target.pid} has not ended after SIGKILL`);
 }
 
-/** How this computer reaches others, and whom it trusts: all that a daemon takes from the environment of whoever starts it. */
-const networkVariables: readonly string[] = [
+/** All that a daemon takes from the environment of whoever starts it: proxies, whom to trust, and where compiled code is kept. */
+const passedVariables: readonly string[] = [
   ...["HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY", "NO_PROXY"].flatMap((name) => [name, name.toLowerCase()]),
   ...["SSL_CERT_FILE", "SSL_CERT_DIR", "NODE_EXTRA_CA_CERTS"],
+  "NODE_COMPILE_CACHE",
 ];
 
 /** A session of its own, so that Ctrl-C in the operator's terminal does not reach it. */
@@ -148,7 +149,7 @@ async function spawnDaemon(options: InstanceOptions, record: InstanceRecord): Pr
         detached: true,
         stdio: ["ignore", log.fd, log.fd],
         env: {
-          ...Object.fromEntries(networkVariables.flatMap((name) => (name in process.env ? [[name, process.env[name]]] : []))),
+          ...Object.fromEntries(passedVariables.flatMap((name) => (name in process.env ? [[name, process.env[name]]] : []))),
           PATH: process.env["PATH"] ?? "/usr/bin:/bin",
           HOME: process.env["HOME"] ?? folder,
           AETHER_INSTANCE: record.id,

@@ -22,7 +22,8 @@ async function smoke(
   onLine: (line: string, kill: (signal: "SIGINT") => void) => void = () => {},
 ) {
   const child = spawn(process.execPath, [join(import.meta.dirname, "smoke.ts"), ...args], {
-    env: { PATH: process.env["PATH"], ...env },
+    // The pace holds only for a vendor on this computer.
+    env: { PATH: process.env["PATH"], NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"], AETHER_CLOUD_PACE: "0.2", ...env },
     stdio: ["ignore", "pipe", "pipe"],
   });
   let out = "";

@@ -31,7 +31,7 @@ async function main(args: readonly string[], env: NodeJS.ProcessEnv): Promise<nu
   const file = typeof config === "string" ? { name: config, text: readFileSync(config, "utf8") } : null;
   const settings = smokeSettings(name, file, env);
   if (typeof settings === "string") return refused(settings);
-  const { close, ...seams } = processSeams();
+  const { close, ...seams } = processSeams(env);
   const stop = new AbortController();
   let isInterrupted = false;
   const interrupt = (): void => {

@@ -25,9 +25,9 @@ describe("a cluster of three daemons", () => {
   afterAll(() => h.dispose());
 
   it("agrees on one leader and puts every node on duty", async () => {
-    const leader = await leaderOf(h, operator, 5_000);
+    const leader = await leaderOf(h, operator, 30_000);
     expect((await memberFacts(operator, leader)).voters).toEqual([1, 2, 3]);
-    const duties = await eventually("everybody on duty", 5_000, async () => {
+    const duties = await eventually("everybody on duty", 30_000, async () => {
       const { nodes } = (await operator.any("GET", "/v1/nodes")).body as { nodes: Row[] };
       return nodes.every((n) => n["duty"] === "on-duty") ? nodes.map((n) => n["name"]) : undefined;
     });
@@ -117,15 +117,15 @@ describe("a cluster of three daemons", () => {
   });
 
   it("keeps every acknowledged write when its leader is killed, and has a new one within two election timeouts", async () => {
-    const leader = await leaderOf(h, operator, 5_000);
+    const leader = await leaderOf(h, operator, 30_000);
     const load = startWriteLoad(operator, "load", 8);
-    await eventually("the load runs", 10_000, () => (load.acknowledged.size === 8 ? true : undefined));
+    await eventually("the load runs", 30_000, () => (load.acknowledged.size === 8 ? true : undefined));
     const started = performance.now();
     await h.kill(leader, "SIGKILL");
-    const next = await leaderOf(h, operator, 10_000);
+    const next = await leaderOf(h, operator, 30_000);
     const elected = performance.now() - started;
     const before = new Map(load.acknowledged);
-    await eventually("writes go on", 10_000, () =>
+    await eventually("writes go on", 30_000, () =>
       [...load.acknowledged].every(([key, n]) => n > (before.get(key) ?? 0)) ? true : undefined,
     );
     await load.stop();
@@ -180,11 +180,11 @@ describe("a cluster of three daemons", () => {
   });
 
   it("hands over and ends with 0 on SIGTERM, without an election being waited for", async () => {
-    const leader = await leaderOf(h, operator, 10_000);
+    const leader = await leaderOf(h, operator, 30_000);
     const { term } = await memberFacts(operator, leader);
     await h.kill(leader, "SIGTERM");
     expect(leader.exit).toEqual({ code: 0, signal: null });
-    const next = await leaderOf(h, operator, 5_000);
+    const next = await leaderOf(h, operator, 30_000);
     expect((await memberFacts(operator, next)).term).toBe(term + 1);
     expect(h.logOf(leader)).toMatch(/handed-over .*to=\d/);
     h.start(leader);

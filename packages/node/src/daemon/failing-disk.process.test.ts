@@ -18,7 +18,7 @@ import { leaderOf, memberFacts, sameDigests } from "../testing/cluster-facts.ts"
 import { eventually, makeClusterHarness, type ClusterHarness, type TestNode } from "../testing/cluster-harness.ts";
 import { mountSmallDisk, whyNoSmallDisk, type SmallDisk } from "../testing/small-disk.ts";
 import type { TestClient } from "../testing/test-client.ts";
-import { startWriteLoad, type WriteLoad } from "../testing/write-load.ts";
+import { gentlePauseMs, startWriteLoad, writeUntilEnded, type WriteLoad } from "../testing/write-load.ts";
 
 const settlesMs = 90_000;
 const endsMs = 90_000;
@@ -41,7 +41,7 @@ class Patient {
     this.h = h;
     this.operator = operator;
     this.stream = openStreamClient({ endpoints: h.nodes.map((n) => n.address), tls: operator.tls, deadlineMs: settlesMs });
-    this.#load = startWriteLoad(operator, "load0", 2);
+    this.#load = startWriteLoad(operator, "load0", 2, gentlePauseMs);
   }
 
   static async form(h: ClusterHarness): Promise<Patient> {
@@ -85,7 +85,7 @@ class Patient {
       const read = await this.operator.any("GET", `/v1/settings/${encodeURIComponent(key)}`);
       expect((read.body as { value: number }).value, key).toBeGreaterThanOrEqual(value);
     }
-    this.#load = startWriteLoad(this.operator, `load${++this.#loads}`, 2);
+    this.#load = startWriteLoad(this.operator, `load${++this.#loads}`, 2, gentlePauseMs);
   }
 
   /** Waits for its end and gives the log's lines since its last start. */
@@ -135,7 +135,9 @@ describe("a disk that fails under a real daemon", () => {
       ["beforeCompact", "EIO", 1, 1_200],
     ];
     for (const [place, code, nth, writes] of steps) {
-      const words = await failsAt(node, `${place}=error:${code}#${nth}`, () => p.burst(writes));
+      const words = await failsAt(node, `${place}=error:${code}#${nth}`, () =>
+        writeUntilEnded(node, writes, (count) => p.burst(count)),
+      );
       expect(words).toMatch(new RegExp(` error fatal .*message=".*${code}: failpoint ${place}.*" next="the disk `));
       expect(words).toMatch(
         code === "EIO" ? /next="the disk under .* fails: look at the kernel's log/ : /next="the disk is full: free some space/,

@@ -9,7 +9,7 @@ import { openStreamClient, type StreamClient } from "../client/stream-client.ts"
 import { leaderOf, memberFacts, sameDigests } from "../testing/cluster-facts.ts";
 import { eventually, makeClusterHarness, type ClusterHarness, type TestNode } from "../testing/cluster-harness.ts";
 import type { TestClient } from "../testing/test-client.ts";
-import { startWriteLoad, type WriteLoad } from "../testing/write-load.ts";
+import { gentlePauseMs, startWriteLoad, writeUntilEnded, type WriteLoad } from "../testing/write-load.ts";
 
 /** The bundle: it starts in a third of the time, and is what ships. */
 const strikesMs = 90_000;
@@ -72,7 +72,7 @@ describe("a daemon killed at a failpoint", () => {
     await load.stop();
     const digests = await sameDigests(operator, h.nodes, settlesMs);
     await nothingIsLost();
-    load = startWriteLoad(operator, `load${performance.now().toFixed(0)}`, 2);
+    load = startWriteLoad(operator, `load${performance.now().toFixed(0)}`, 2, gentlePauseMs);
     return digests;
   };
   const nothingIsLost = async (): Promise<void> => {
@@ -118,7 +118,7 @@ describe("a daemon killed at a failpoint", () => {
     await h.form();
     operator = await h.client("operator");
     stream = openStreamClient({ endpoints: h.nodes.map((n) => n.address), tls: operator.tls, deadlineMs: settlesMs });
-    load = startWriteLoad(operator, "load", 2);
+    load = startWriteLoad(operator, "load", 2, gentlePauseMs);
   });
   afterAll(async () => {
     await load.stop();
@@ -161,7 +161,7 @@ describe("a daemon killed at a failpoint", () => {
       ["afterCompact", 1_200],
       ["beforeTrim", 1_200],
     ] as const;
-    for (const [place, writes] of steps) await dieAt(h, node, place, 1, () => burst(writes));
+    for (const [place, writes] of steps) await dieAt(h, node, place, 1, () => writeUntilEnded(node, writes, burst));
     await comesBack(node);
     expect(verdicts(node).at(-1)).toBe("clean");
   });

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { leaderOf, memberFacts, sameDigests } from "../testing/cluster-facts.ts";
 import { eventually, freePort, makeClusterHarness, type ClusterHarness, type TestNode } from "../testing/cluster-harness.ts";
 import type { TestClient } from "../testing/test-client.ts";
-import { startWriteLoad } from "../testing/write-load.ts";
+import { gentlePauseMs, startWriteLoad } from "../testing/write-load.ts";
 
 interface NodeAnswer {
   readonly name: string;
@@ -28,7 +28,7 @@ describe("nodes that come and go", () => {
       return now.duty === duty ? now : undefined;
     });
   const voters = async (): Promise<readonly number[]> =>
-    (await memberFacts(operator, await leaderOf(h, operator, 10_000))).voters;
+    (await memberFacts(operator, await leaderOf(h, operator, 30_000))).voters;
 
   beforeAll(async () => {
     h = await makeClusterHarness({ size: 3 });
@@ -41,10 +41,10 @@ describe("nodes that come and go", () => {
   afterAll(() => h.dispose());
 
   it("a leader that is drained hands over, and is back on duty when that is taken back", async () => {
-    const leader = await leaderOf(h, operator, 10_000);
+    const leader = await leaderOf(h, operator, 30_000);
     expect((await operator.any("POST", `/v1/nodes/${leader.name}/drain`, { reason: "test" })).status).toBe(200);
     await becomes(leader.name, "decommissioned");
-    expect((await leaderOf(h, operator, 10_000)).name).not.toBe(leader.name);
+    expect((await leaderOf(h, operator, 30_000)).name).not.toBe(leader.name);
     const other = h.nodes.find((n) => n !== leader) as TestNode;
     const risky = await operator.any("POST", `/v1/nodes/${other.name}/drain`, {});
     expect(risky).toMatchObject({ status: 409, body: { reason: "quorum_at_risk" } });
@@ -53,14 +53,14 @@ describe("nodes that come and go", () => {
   });
 
   it("a node that is silent is suspected, and returns; nothing is removed because of it", async () => {
-    const leader = await leaderOf(h, operator, 10_000);
+    const leader = await leaderOf(h, operator, 30_000);
     const node = h.nodes.find((n) => n !== leader) as TestNode;
     node.process?.kill("SIGSTOP");
-    await eventually("it is suspected", 10_000, async () =>
+    await eventually("it is suspected", 30_000, async () =>
       (await seenBy(leader, node)).contact === "suspected" ? true : undefined,
     );
     node.process?.kill("SIGCONT");
-    await eventually("it has returned", 10_000, async () =>
+    await eventually("it has returned", 30_000, async () =>
       (await seenBy(leader, node)).contact === "reachable" ? true : undefined,
     );
     expect(await voters()).toHaveLength(3);
@@ -69,7 +69,7 @@ describe("nodes that come and go", () => {
     (await operator.ask("GET", at.address, `/v1/nodes/${node.name}?consistency=stale`)).body as NodeAnswer;
 
   it("a leader that hangs is replaced, and a write that was on its way to it is answered, once, by the next", async () => {
-    const leader = await leaderOf(h, operator, 10_000);
+    const leader = await leaderOf(h, operator, 30_000);
     const other = h.nodes.find((n) => n !== leader) as TestNode;
     leader.process?.kill("SIGSTOP");
     const key = { "idempotency-key": "while-it-hung" };
@@ -78,7 +78,7 @@ describe("nodes that come and go", () => {
     expect(answer).toMatchObject({ status: 200, body: { version: 1 } });
     const again = await operator.ask("PUT", leader.address, "/v1/settings/hung", { value: 1 }, key);
     expect(again).toMatchObject({ status: 200, body: { version: 1, replayed: true } });
-    await eventually("it follows", 10_000, async () =>
+    await eventually("it follows", 30_000, async () =>
       (await memberFacts(operator, leader)).role === "follower" ? true : undefined,
     );
   });
@@ -92,7 +92,7 @@ describe("nodes that come and go", () => {
   it.runIf(canLimit)(
     "one with few open files lives on under a crowd of idle clients, and keeps its log and its peers",
     async () => {
-      const leader = await leaderOf(h, operator, 10_000);
+      const leader = await leaderOf(h, operator, 30_000);
       const node = h.nodes.find((n) => n !== leader) as TestNode;
       expect(spawnSync("prlimit", ["--pid", String(node.process?.pid), "--nofile=80:80"]).status).toBe(0);
       const [host, port] = node.address.split(":");
@@ -116,7 +116,7 @@ describe("nodes that come and go", () => {
   );
 
   it("one that comes back at another address is taken back, and counts for the quorum", async () => {
-    const leader = await leaderOf(h, operator, 10_000);
+    const leader = await leaderOf(h, operator, 30_000);
     const [moving, third] = h.nodes.filter((n) => n !== leader) as [TestNode, TestNode];
     await h.kill(moving, "SIGTERM");
     expect((await operator.any("PUT", "/v1/settings/while-away", { value: 1 })).status).toBe(200);
@@ -124,7 +124,7 @@ describe("nodes that come and go", () => {
     h.start(moving);
     await isFoundAt(moving);
     await h.kill(third, "SIGKILL");
-    await eventually("the two are a quorum", 10_000, async () =>
+    await eventually("the two are a quorum", 30_000, async () =>
       (await operator.any("PUT", "/v1/settings/with-the-moved", { value: 1 })).status === 200 ? true : undefined,
     );
     h.start(third);
@@ -132,7 +132,7 @@ describe("nodes that come and go", () => {
   });
 
   it("one that tells a wrong address is shown as what it is, with the cause, until that is put right", async () => {
-    const leader = await leaderOf(h, operator, 10_000);
+    const leader = await leaderOf(h, operator, 30_000);
     const node = h.nodes.find((n) => n !== leader) as TestNode;
     await h.kill(node, "SIGTERM");
     const right = readFileSync(node.configFile, "utf8");
@@ -161,7 +161,7 @@ describe("nodes that come and go", () => {
   });
 
   it("two more are expected, join, catch up and vote, and two leave again, without a write being lost", async () => {
-    const load = startWriteLoad(operator, "scale", 4);
+    const load = startWriteLoad(operator, "scale", 4, gentlePauseMs);
     const scaled = await operator.any("POST", "/v1/cluster/scale", { size: 5 });
     expect(scaled.status).toBe(200);
     for (const name of ["n4", "n5"]) {
@@ -182,7 +182,7 @@ describe("nodes that come and go", () => {
 
     for (const name of ["n5", "n4"]) {
       const node = h.node(name);
-      await eventually(`${name} may be drained`, 10_000, async () =>
+      await eventually(`${name} may be drained`, 30_000, async () =>
         (await operator.any("POST", `/v1/nodes/${name}/drain`, {})).status === 200 ? true : undefined,
       );
       await becomes(name, "decommissioned");
@@ -192,7 +192,7 @@ describe("nodes that come and go", () => {
     }
     expect(await voters()).toEqual([1, 2, 3]);
     await load.stop();
-    const leader = await leaderOf(h, operator, 10_000);
+    const leader = await leaderOf(h, operator, 30_000);
     for (const [key, n] of load.acknowledged) {
       const now = await operator.ask("GET", leader.address, `/v1/settings/${encodeURIComponent(key)}`);
       expect(`${key}=${String((now.body as { value: unknown }).value)}`).toBe(`${key}=${n}`);
@@ -200,15 +200,15 @@ describe("nodes that come and go", () => {
   });
 
   it("a removed node that is started again does not campaign: it sees that it has left, and ends", async () => {
-    const { term } = await memberFacts(operator, await leaderOf(h, operator, 10_000));
+    const { term } = await memberFacts(operator, await leaderOf(h, operator, 30_000));
     const node = h.node("n5");
     h.start(node);
     expect(await h.ended(node, 20_000)).toEqual({ code: 0, signal: null });
-    expect((await memberFacts(operator, await leaderOf(h, operator, 10_000))).term).toBe(term);
+    expect((await memberFacts(operator, await leaderOf(h, operator, 30_000))).term).toBe(term);
   });
 
   it("a leader that is shut down by force leaves as well, and the two that stay agree", async () => {
-    const leader = await leaderOf(h, operator, 10_000);
+    const leader = await leaderOf(h, operator, 30_000);
     const forced = await operator.any("POST", `/v1/nodes/${leader.name}/shutdown`, { force: true, reason: "the test says so" });
     expect(forced.status).toBe(200);
     expect(await h.ended(leader, 20_000)).toEqual({ code: 0, signal: null });

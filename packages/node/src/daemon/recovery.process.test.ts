@@ -20,7 +20,7 @@ describe("a member whose disk cannot answer for its number", () => {
 
   const row = async (name: string): Promise<NodeAnswer> => (await operator.any("GET", `/v1/nodes/${name}`)).body as NodeAnswer;
   const write = async (key: string, value: unknown): Promise<void> => {
-    await eventually(`${key} is written`, 10_000, async () => {
+    await eventually(`${key} is written`, 30_000, async () => {
       const done = await operator.any("PUT", `/v1/settings/${encodeURIComponent(key)}`, { value });
       // A node that has just been started says 503 until others have confirmed its disk.
       if (done.status !== 200 && done.status !== 503) throw new Error(JSON.stringify(done.body));
@@ -31,7 +31,7 @@ describe("a member whose disk cannot answer for its number", () => {
   const isBack = async (node: TestNode, old: number): Promise<NodeAnswer> => {
     const back = await eventually(`${node.name} is on duty under a new number`, 30_000, async () => {
       const now = await row(node.name);
-      const { voters, learners } = await memberFacts(operator, await leaderOf(h, operator, 5_000));
+      const { voters, learners } = await memberFacts(operator, await leaderOf(h, operator, 30_000));
       const settled = now.duty === "on-duty" && now.member > old && voters.includes(now.member) && voters.length === 3;
       return settled && learners.length === 0 ? now : undefined;
     });
@@ -42,7 +42,7 @@ describe("a member whose disk cannot answer for its number", () => {
     return back;
   };
   const follower = async (): Promise<TestNode> => {
-    const leader = await leaderOf(h, operator, 10_000);
+    const leader = await leaderOf(h, operator, 30_000);
     return h.nodes.find((node) => node !== leader) as TestNode;
   };
 
@@ -63,7 +63,7 @@ describe("a member whose disk cannot answer for its number", () => {
     h.start(node);
     const members = h.nodes.map(({ name, member, address }) => ({ name, member, address }));
     const request = { cluster: { id: h.clusterId, name: h.name }, members };
-    const made = await eventually("it answers", 10_000, async () => {
+    const made = await eventually("it answers", 30_000, async () => {
       const answer = await operator.ask("POST", node.address, "/v1/bootstrap", request);
       return answer.status === 503 ? undefined : answer;
     });
@@ -98,7 +98,7 @@ describe("a member whose disk cannot answer for its number", () => {
     const copy = `${node.dataDir}-copy`;
     cpSync(node.dataDir, copy, { recursive: true });
     h.start(node);
-    await eventually("it is back", 10_000, () => sameDigests(operator, h.nodes, 1_000));
+    await eventually("it is back", 30_000, () => sameDigests(operator, h.nodes, 1_000));
     for (let n = 0; n < 20; n++) await write(`after-copy/${n}`, n);
     await sameDigests(operator, h.nodes, 10_000);
     await h.kill(node, "SIGKILL");
@@ -112,19 +112,19 @@ describe("a member whose disk cannot answer for its number", () => {
   });
 
   it("the older copy is also found when the leader that counted its acknowledgements is gone", async () => {
-    const leader = await leaderOf(h, operator, 10_000);
+    const leader = await leaderOf(h, operator, 30_000);
     const node = h.nodes.find((n) => n !== leader) as TestNode;
     const old = (await row(node.name)).member;
     await h.kill(node, "SIGTERM");
     const copy = `${node.dataDir}-copy`;
     cpSync(node.dataDir, copy, { recursive: true });
     h.start(node);
-    await eventually("it is back", 10_000, () => sameDigests(operator, h.nodes, 1_000));
+    await eventually("it is back", 30_000, () => sameDigests(operator, h.nodes, 1_000));
     for (let n = 0; n < 20; n++) await write(`after-second-copy/${n}`, n);
     // Longer than a round of peer statuses: what the leader knows has reached the third member.
     await new Promise((resume) => setTimeout(resume, 2_500));
     await h.kill(node, "SIGKILL");
-    await h.kill(await leaderOf(h, operator, 10_000).catch(() => leader), "SIGKILL");
+    await h.kill(await leaderOf(h, operator, 30_000).catch(() => leader), "SIGKILL");
     rmSync(node.dataDir, { recursive: true });
     cpSync(copy, node.dataDir, { recursive: true });
     rmSync(copy, { recursive: true });

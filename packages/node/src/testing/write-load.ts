@@ -1,4 +1,6 @@
 /** A steady stream of settings writes against a cluster, and what was acknowledged of it. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { TestNode } from "./cluster-harness.ts";
 import type { TestClient } from "./test-client.ts";
 
 export interface WriteLoad {
@@ -11,10 +13,13 @@ export interface WriteLoad {
   stop(): Promise<void>;
 }
 
+/** For a load that runs through a long test: without a pause it takes all processors from the other tests. */
+export const gentlePauseMs = 40;
+
 const gone = "unreachable";
 
 /** `writers` clients at a time, each with its own key `<prefix>/<n>`, each write with a request id of its own. */
-export function startWriteLoad(client: TestClient, prefix: string, writers: number): WriteLoad {
+export function startWriteLoad(client: TestClient, prefix: string, writers: number, pauseMs = 0): WriteLoad {
   const acknowledged = new Map<string, number>();
   const refused = new Map<string, number>();
   const state = { running: true };
@@ -34,9 +39,10 @@ export function startWriteLoad(client: TestClient, prefix: string, writers: numb
         } else {
           const reason = answer === null ? gone : String((answer.body as { reason?: string }).reason);
           refused.set(reason, (refused.get(reason) ?? 0) + 1);
-          await new Promise((resume) => setTimeout(resume, 20));
+          await sleep(20);
         }
       }
+      if (pauseMs > 0) await sleep(pauseMs);
     }
   };
   const all = Promise.all(Array.from({ length: writers }, (_, n) => write(n)));
@@ -51,4 +57,14 @@ export function startWriteLoad(client: TestClient, prefix: string, writers: numb
       await all;
     },
   };
+}
+
+/**
+ * Drives a node to a failpoint of its next snapshot: `first` writes at once, then more while it runs. A node that was sent the leader's
+ * snapshot meanwhile makes its own only a thousand entries later.
+ */
+export async function writeUntilEnded(node: TestNode, first: number, burst: (count: number) => Promise<void>): Promise<void> {
+  if (first === 0) return;
+  await burst(first);
+  for (let round = 0; round < 600 && node.process !== null; round++) await Promise.all([burst(50), sleep(100)]);
 }
