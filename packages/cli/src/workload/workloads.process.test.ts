@@ -72,10 +72,13 @@ describe("workloads", { timeout: 180_000 }, () => {
     }
   });
 
-  it("that crash end the command with the cause and the log", async () => {
-    expect((await run("crash", 'command = "echo no database >&2; exit 3"', 1)).stderr).toMatch(
-      /keeps ending .*code 3.*\n {2}\| no database/,
-    );
+  it("that crash end the command with the cause and the log, and their update goes no further", async () => {
+    await run("crash", 'command = ["sleep", "600"]\nreplicas = 2');
+    expect(
+      (await run("crash", 'command = "sleep 0.2; echo no database >&2; exit 3"\nreplicas = 2\n[[ports]]', 1)).stderr,
+    ).toMatch(/keeps ending .*code 3.*\n {2}\| no database/);
+    expect((await show("crash")).instances).toMatchObject([{ revision: 2 }, { revision: 1, ready: true }]);
+    await run("crash", 'command = ["sleep", "601"]\nreplicas = 2');
     await aether("workload remove crash --purge");
     await aether("workload show crash", 3);
   });

@@ -21,7 +21,12 @@ export interface Plan {
   readonly vacancies: readonly Vacancy[];
   /** One for each instance that needs a node and cannot be auctioned. */
   readonly obstacles: readonly Obstacle[];
+  /** When an update may go on, although nothing has happened. */
+  readonly againAt?: number | undefined;
 }
+
+/** Without a health check, a revision that crashes is ready for a moment after each start. */
+const provenMs = 2_000;
 
 const unsettled: Obstacle = {
   reason: "agents",
@@ -49,6 +54,7 @@ export function planOf(world: World, workload: Workload, now: number): Plan {
     events: [...events, ...advanceRun(workload, instances, now), ...cleanUp(world, workload, instances, now)],
     vacancies,
     obstacles,
+    againAt: planner.againAt,
   };
 }
 
@@ -56,6 +62,7 @@ class Planner {
   readonly events: DomainEvent[] = [];
   readonly vacancies: Vacancy[] = [];
   readonly obstacles: Obstacle[] = [];
+  readonly againAt: number | undefined;
   readonly #world: World;
   readonly #workload: Workload;
   readonly #now: number;
@@ -67,6 +74,9 @@ class Planner {
     [this.#world, this.#workload, this.#now] = [world, workload, now];
     const { type, maxUnavailable } = workload.row.spec;
     this.#budget = type === "job" ? Infinity : maxUnavailable - instances.filter((each) => this.#isDown(each)).length;
+    const unproven = this.#unprovenUntil(instances);
+    this.#budget -= unproven.length;
+    this.againAt = unproven.length === 0 ? undefined : Math.min(...unproven);
     this.#surge = maxUnavailable - instances.filter(({ active }) => active.length > 1).length;
   }
 
@@ -95,6 +105,15 @@ class Planner {
     if (!inSpec || placements.length === 0 || finished?.row.ended === "succeeded") return false;
     if (active.some((each) => isReady(this.#world, each))) return false;
     return this.#workload.row.spec.type !== "daemon" || candidateOf(this.#world, slot)?.unavailable === null;
+  }
+
+  /** During an update: for each new instance that has only just started, when it stops counting as down. */
+  #unprovenUntil(instances: readonly Instance[]): readonly number[] {
+    const { revision, spec } = this.#workload.row;
+    const current = instances.flatMap(({ active }) => active.slice(0, 1));
+    if (spec.template.health !== undefined || current.every(({ row }) => row.revision === revision)) return [];
+    const started = current.filter((each) => each.row.revision === revision && isReady(this.#world, each));
+    return started.map(({ row }) => row.since + provenMs).filter((until) => until > this.#now);
   }
 
   #mayTakeDown(placement: Placement): boolean {

@@ -145,11 +145,12 @@ class Scheduler implements Reconciler {
         this.#queue.delete(name);
         continue;
       }
-      const { instances, events, vacancies, obstacles } = planOf(this.#world, workload, now);
+      const { instances, events, vacancies, obstacles, againAt = Infinity } = planOf(this.#world, workload, now);
       planned += 1 + instances.length;
       if (instances.length > largeInstances) this.#paused.set(name, time + instances.length * pauseMsPerInstance);
       this.#queue.put(workload, vacancies);
-      if (obstacles.length > 0) this.#blocked.set(name, Math.min(...obstacles.map(({ until = Infinity }) => until)));
+      if (obstacles.length > 0 || againAt < Infinity)
+        this.#blocked.set(name, Math.min(againAt, ...obstacles.map(({ until = Infinity }) => until)));
       if (events.length > 0) void this.#reconcileWorkload(name, now);
     }
   }

@@ -70,6 +70,9 @@ describe("changes keep the budget", () => {
     await m.run("web", { replicas: 5, maxUnavailable: 2 });
     const low = lowWater("web");
     await m.run("web", { replicas: 5, maxUnavailable: 2 }, { command: ["sleep", "1"] });
+    // Without a health check, new instances have to stay up before the next ones go.
+    expect(m.show("web").instances.map(({ revision }) => revision)).toEqual([2, 2, 1, 1, 1]);
+    await m.pass(4_000);
     await m.order("RestartWorkload", "web");
     expect(m.show("web").instances.map(({ revision, run }) => `${revision}/${run}`)).toEqual(Array(5).fill("2/3"));
     expect([low(), m.won.length, rowOf("web").earlier]).toEqual([3, 10, []]);
@@ -80,7 +83,9 @@ describe("changes keep the budget", () => {
     m.box("a1").lacks = { "program:typo": "not installed" };
     expect(await m.run("web", { replicas: 3 }, { command: ["typo"] })).toMatchObject({ ready: 2, state: "waiting" });
     expect(views()).toMatchObject([{ wanted: "ended" }, { template: specOf().template }, { template: specOf().template }]);
-    expect(await m.run("web", { replicas: 3 })).toMatchObject({ ready: 3, state: "running" });
+    m.declare("web", { replicas: 3 });
+    await m.pass(5_000);
+    expect(m.show("web")).toMatchObject({ ready: 3, state: "running" });
   });
 
   it.each([
