@@ -14,6 +14,7 @@ const long = [
   "agents.process",
   "box.process",
   "qemu.process",
+  "workloads.process",
   "previous-release.process",
   "pages.process",
   "recover.process",

@@ -56,6 +56,7 @@ describe("completion in bash", () => {
   it("asks for names that only files and clusters know", () => {
     expect(tab("aether context use st")).toEqual(["staging"]);
     expect(tab("aether cluster status --context p")).toEqual(["prod"]);
+    expect(tab(`aether run ${home}/con`)).toEqual([join(home, "config.toml")]);
   });
 
   it("does the same in zsh, where it is installed", () => {

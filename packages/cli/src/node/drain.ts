@@ -17,16 +17,19 @@ export const run: Run = async (call, shell) => {
   const name = await nodeNamed(connection.api, call.arg("node"));
   const progress = follow(shell);
   const detached = call.switched("detach");
+  const evacuation = new Evacuation(connection.api, name, progress.tell);
   const duty = await drain(connection.api, name, {
     reason: call.text("reason") ?? "",
     detached,
     withinMs: call.duration("timeout") ?? followMs,
     say: (text) => progress.say(text),
-    evacuation: new Evacuation(connection.api, name, progress.tell),
+    evacuation,
     patient: call.duration("timeout") === undefined,
   });
   connection.close();
   progress.end();
+  if (evacuation.volumes.size > 0)
+    shell.err(`note: only ${name} has the data of ${[...evacuation.volumes].join(", ")}; a shutdown loses it\n`);
   const next =
     duty === "decommissioned"
       ? `${name} is drained; next: aether node shutdown ${name}, or undrain`

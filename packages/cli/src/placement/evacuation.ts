@@ -15,6 +15,8 @@ interface Move {
 }
 
 export class Evacuation {
+  /** Of the instances that left: their data is still on the node. */
+  readonly volumes = new Set<string>();
   readonly #api: Api;
   readonly #node: string;
   readonly #tell: (line: string) => void;
@@ -42,6 +44,7 @@ export class Evacuation {
     const goneFirst = [...this.#open.keys()].toSorted((a, b) => Number(here.has(a.placement)) - Number(here.has(b.placement)));
     for (const [name, instances] of [...Map.groupBy(goneFirst, ({ workload }) => workload)].slice(0, detailedMax)) {
       const workload = await orNull(readWorkload(this.#api, name));
+      for (const { id, node } of workload?.volumes ?? []) if (node === this.#node) this.volumes.add(id);
       for (const instance of instances) {
         const move = workload === null ? resting("cannot be read") : moveOf(instance, workload);
         if (move.text !== this.#open.get(instance)?.text) this.#tell(`${instance.name} ${move.text}`);
@@ -50,6 +53,7 @@ export class Evacuation {
       }
     }
     const { size } = this.#open;
+    if (size === 0) return undefined;
     return {
       text: `${counted(size, "instance")} to go`,
       advanced: size < before,

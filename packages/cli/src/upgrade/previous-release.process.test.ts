@@ -13,6 +13,8 @@ import { installRelease, makeTestBundle } from "../testing/releases.ts";
 import { lostWrites, startStream, type StreamOfWrites } from "../testing/stream-of-writes.ts";
 import { version } from "../version.ts";
 
+const hello = `${import.meta.dirname}/../../../../fixtures/workloads/hello.toml`;
+
 describe(`a running cluster of version ${previous.version}`, { timeout: 240_000 }, () => {
   const operator = new Operator("previous", `[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n`);
   const oldCommand = installRelease(previous, join(operator.folder, "previous")).command;
@@ -45,6 +47,7 @@ describe(`a running cluster of version ${previous.version}`, { timeout: 240_000 
     await expect.poll(versions).toEqual([previous.version, previous.version, previous.version]);
     for (const line of everydayLines) await succeeds(builtCommand, ...line.split(" "));
     expect((await operator.run("agent", "token", "create")).stderr).toContain("agents need release 0.3.0");
+    expect((await operator.run("run", hello)).stderr).toContain("workloads need release 0.3.0");
   });
 
   it("starts from the file of npm start, and says what agents need", async () => {
@@ -61,6 +64,7 @@ describe(`a running cluster of version ${previous.version}`, { timeout: 240_000 
     await expect.poll(versions).toEqual([version, version, version]);
     await expect.poll(status).toMatchObject({ featureLevel: previous.featureLevel, upgrade: { state: "settling" } });
     expect((await operator.run("agent", "token", "create")).stderr).toMatch(/agents need feature level 3.*\n.*--finalize/);
+    expect((await operator.run("run", hello)).stderr).toMatch(/workloads need feature level 3.*\n.*--finalize/);
   });
 
   it("names no new noun in its backups yet", async () => {

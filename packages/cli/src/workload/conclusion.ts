@@ -83,10 +83,10 @@ async function logTail({ context }: Connection, instance: InstanceShown): Promis
   return lines.map((line) => `  | ${printable(line.slice(0, logLineCharsMax).replaceAll("\t", "  "))}`);
 }
 
-/** Whether its address takes connections, where no health check has shown that. */
+/** Whether its address takes connections from this computer. */
 export async function isListening({ address, type, spec: { template } }: WorkloadShown): Promise<boolean> {
   const target = parseAddress(address?.replace(/^https?:\/\/|\/$/g, "") ?? "");
-  if (target === null || type === "job" || template.health !== undefined || template.ports[0]?.protocol === "udp") return true;
+  if (target === null || type === "job" || template.ports[0]?.protocol === "udp") return true;
   const socket = connect({ ...target, signal: AbortSignal.timeout(1_000) });
   return await once(socket, "connect")
     .then(

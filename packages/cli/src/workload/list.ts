@@ -28,7 +28,7 @@ export const run: Run = (call, shell) =>
     return exit.done;
   });
 
-const readyText = ({ ready, desired }: WorkloadSummary): string => `${ready}/${desired}`;
+const readyText = ({ ready, desired }: WorkloadSummary): string => (desired === 0 ? "-" : `${ready}/${desired}`);
 
 const columns = (paint: Paint): readonly Column<WorkloadSummary>[] => [
   { title: "NAME", cell: ({ name }) => name, long: "cut" },

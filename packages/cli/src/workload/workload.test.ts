@@ -31,6 +31,7 @@ const workload = (more: Partial<WorkloadShown>) =>
     waiting: null,
     instances: [],
     earlier: [],
+    volumes: [],
     ...more,
   }) as WorkloadShown;
 const waitingFor = (reason: string) => ({

@@ -67,7 +67,7 @@ describe("a workload file", () => {
     ["web:2", "artifact"],
     [digest, "artifact"],
     ["example.org/web:2", "registry"],
-  ])("takes the image %s from a %s", (image, from) => {
+  ])("takes the image %s from: %s", (image, from) => {
     expect(parse(`image = "${image}"`)).toMatchObject({ ok: { sources: [{ from }] } });
   });
 
@@ -95,6 +95,7 @@ describe("a workload file", () => {
   it.each([
     ["env.A = 1", "did you mean environment"],
     ["ports = [80]\n[health]", "a list of tables"],
+    ["[resources]\ncpu = 1", "move its keys to the top"],
     ["ports = [{}, {}]", "two ports"],
     ['ports = [{ host = 80 }, { protocol = "tcp", host = 80 }]', "80/tcp is asked for twice"],
     ["ports = [{ to = 80 }]", "write host = 80"],

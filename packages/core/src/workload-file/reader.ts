@@ -66,7 +66,7 @@ export class Reader {
         ? this.#value(value, key, [...path, name])
         : section
           ? this.#section(value, section, name)
-          : this.#unknown(name, keys, path);
+          : this.#unknown(name, value, keys, path);
       if (decoded !== undefined) table[name] = decoded;
     }
     for (const [name, key] of Object.entries(keys)) {
@@ -124,7 +124,7 @@ export class Reader {
     return Schema.is(key.schema)(filled) ? filled : this.fault(path, `${source} must be ${key.rule}`, "make it an artifact");
   }
 
-  #unknown(name: string, keys: Keys, path: Path): undefined {
+  #unknown(name: string, value: unknown, keys: Keys, path: Path): undefined {
     const known = [...Object.keys(keys), ...(path.length === 0 ? sectionsByName.keys() : [])];
     const say = (hint: string, meant: Path = []): undefined => {
       this.#broken.add(meant.join("."));
@@ -133,6 +133,8 @@ export class Reader {
     if (Object.hasOwn(topKeys, name)) return say("move it to the top of the file, above the first [section]", [name]);
     const near = nearest(synonyms.get(name) ?? name.toLowerCase(), known);
     if (near !== undefined) return say(`did you mean ${sectionsByName.has(near) ? headerOf(near) : near}?`, [...path, near]);
+    if (isTable(value) && Object.keys(value).some((inner) => Object.hasOwn(topKeys, inner)))
+      return say("move its keys to the top of the file, above the first [section]");
     const homes = [...sectionsByName].filter(([, section]) => Object.hasOwn(section.keys, name)).map(([home]) => headerOf(home));
     return say(
       path.length === 0 && homes.length > 0 ? `it belongs in ${homes.join(" or ")}` : `write one of ${known.join(", ")}`,
