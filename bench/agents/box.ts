@@ -82,10 +82,11 @@ export class Box {
     this.#agent?.stop();
   }
 
-  /** Without a connection, an agent's one timer is the pause before its next dial. */
+  /** Without a connection, an agent's one timer is the pause before its next dial. A start or a move needs no turn: its caller sets the pace. */
   #after(ms: number, f: () => void): () => void {
     let leaveQueue: (() => void) | undefined;
-    const cancel = after(ms, () => (this.#links.size === 0 ? (leaveQueue = inTurn(f)) : f()));
+    const redials = (): boolean => this.#links.size === 0 && this.leaseUntil > 0 && this.#destination === null;
+    const cancel = after(ms, () => (redials() ? (leaveQueue = inTurn(f)) : f()));
     return () => {
       cancel();
       leaveQueue?.();

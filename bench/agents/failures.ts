@@ -16,7 +16,7 @@ const detectionMsMax = 120_000;
 export async function detection(fleet: Fleet, until: Verdict): Promise<Detection> {
   const [killed, killedAt] = [fleet.kill(victims), Date.now()];
   const seen = { suspected: new Map<Box, number>(), lost: new Map<Box, number>() };
-  while (seen[until].size < killed.length) {
+  while (killed.some((box) => !seen[until].has(box) && !seen.lost.has(box))) {
     if (Date.now() - killedAt > detectionMsMax)
       throw new Error(`only ${seen[until].size} of ${killed.length} killed agents were ${until}`);
     await pause(1_000);
@@ -38,7 +38,7 @@ export async function followerDeath(fleet: Fleet, place: number): Promise<Move> 
 }
 
 /** The leader stays dead. A process of its own writes all the while, so a busy load cannot falsify the commits' times. */
-export async function storm(fleet: Fleet, until: Verdict): Promise<Storm> {
+export async function storm(fleet: Fleet): Promise<Storm> {
   const { cluster, boxes } = fleet;
   const before = await fleet.leader();
   const survivors = cluster.pids.toSpliced(before.place, 1);
@@ -47,7 +47,7 @@ export async function storm(fleet: Fleet, until: Verdict): Promise<Storm> {
   delay.enable();
   try {
     const [began, killedAt] = [performance.now(), Date.now()];
-    const dying = [detection(fleet, until), cluster.signal(before.place, "SIGKILL")] as const;
+    const dying = [detection(fleet, "suspected"), cluster.signal(before.place, "SIGKILL")] as const;
     for (const box of boxes) {
       box.faults.length = 0;
       box.cut();
@@ -56,10 +56,9 @@ export async function storm(fleet: Fleet, until: Verdict): Promise<Storm> {
       () => performance.now() - began,
       () => null,
     );
-    const [confirmedMs, loadCpu, membersCpu, detected] = await Promise.all([
+    const [confirmedMs, cpu, detected] = await Promise.all([
       back,
-      cpuUntil(process.pid, back),
-      Promise.all(survivors.map((pid) => cpuUntil(pid, back))),
+      Promise.all([process.pid, ...survivors].map((pid) => cpuUntil(pid, back))),
       ...dying,
     ]);
     // A write of the kill's own milliseconds may still have reached the old leader.
@@ -86,8 +85,7 @@ export async function storm(fleet: Fleet, until: Verdict): Promise<Storm> {
         writes.filter(({ asked }) => asked > resumedAt).map(({ asked, acknowledged }) => acknowledged - asked),
       ),
       confirmedMs,
-      loadCpu,
-      membersCpu,
+      cpu,
       loadStallMs: delay.max / 1e6,
       wronglySuspected,
       leasesLapsed: boxes.filter((box) => box.lapsed(began)).length,

@@ -4,7 +4,7 @@ export interface IdleStep {
   readonly agents: number;
   readonly cpu: readonly number[];
   /** Of all members right afterwards, with the heartbeats held. Only for the two largest fleets. */
-  readonly quietCpu: number | null;
+  readonly quietCpu?: number | undefined;
   readonly residentMiB: readonly number[];
   readonly sessions: readonly number[];
   /** Appended to the log meanwhile. */
@@ -40,7 +40,7 @@ export interface CommitRound {
   readonly cpuMs: number;
 }
 
-/** For each killed agent, from the kill. A quick run does not wait for `lost`. */
+/** For each killed agent, from the kill. A quick run and the storm do not wait for `lost`. */
 export interface Detection {
   readonly suspectedMs: readonly number[];
   readonly lostMs: readonly number[];
@@ -53,9 +53,8 @@ export interface Storm extends Detection {
   readonly dials: Readonly<Record<string, number>>;
   /** Of the process that holds all agents. Seconds of it make agents time out through no fault of a member. */
   readonly loadStallMs: number;
-  /** Until all are confirmed: of that process, and of each member that lives. */
-  readonly loadCpu: number;
-  readonly membersCpu: readonly number[];
+  /** Until all are confirmed: of that process, then of each member that lives. */
+  readonly cpu?: readonly number[];
   /** Terms that began. One is needed. */
   readonly elections: number;
   readonly firstCommitMs: number;
@@ -94,7 +93,7 @@ export interface AgentsData {
   readonly views: Readonly<Record<"alone" | "loaded", ViewTimes>>;
   readonly commits: { readonly inFlight: number } & Readonly<Record<"with" | "without", readonly CommitRound[]>>;
   readonly detection: Detection;
-  readonly move: Move;
+  readonly move?: Move;
   readonly storm: Storm;
   readonly inProcess: readonly InProcessStep[];
 }

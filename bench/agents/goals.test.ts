@@ -32,8 +32,6 @@ const good: AgentsData = {
     agents: 5_000,
     dials: {},
     loadStallMs: 9,
-    loadCpu: 90,
-    membersCpu: [40, 40],
     elections: 1,
     firstCommitMs: 900,
     slowestCommitMs: 50,

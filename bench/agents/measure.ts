@@ -61,7 +61,7 @@ async function overSockets(
   const { window, until } = plans[quick ? "quick" : "full"];
   // The row by which a restarted member shows that it serves.
   await fleet.cluster.load({ inFlight: 1, total: 1, warm: 0 });
-  const idle = [await step("no agents", idleStep(fleet, window, false))];
+  const idle = [await step("no agents", idleStep(fleet, { ...window, ms: window.ms / 2 }, false))];
   const batches: AgentsData["joins"][] = [];
   const sizes = [...[100, 1_000].filter((each) => each < agents), agents];
   for (const size of sizes) {
@@ -95,7 +95,7 @@ async function overSockets(
     move,
     ...loaded,
     detection: detected,
-    storm: await step("the storm", storm(fleet, until)),
+    storm: await step("the storm", storm(fleet)),
   };
 }
 
@@ -118,7 +118,7 @@ async function idleStep(fleet: Fleet, window: Window, alsoQuiet: boolean): Promi
   return {
     agents: fleet.boxes.length,
     cpu: await cpuOfAll(window),
-    quietCpu: alsoQuiet ? sum(await withoutHeartbeats(() => cpuOfAll(quiet))) : null,
+    quietCpu: alsoQuiet ? sum(await withoutHeartbeats(() => cpuOfAll(quiet))) : undefined,
     residentMiB: pids.map(residentMiB),
     sessions: leaderFirst(fleet.addresses).map((address) => fleet.boxes.filter(({ member }) => member === address).length),
     entries: (await fleet.leader()).applied - applied,
@@ -128,7 +128,7 @@ async function idleStep(fleet: Fleet, window: Window, alsoQuiet: boolean): Promi
 async function commits(stage: Stage, withAgents: BenchCluster): Promise<AgentsData["commits"]> {
   const { rounds, seconds, quick } = stage.options;
   const clusters = { with: withAgents, without: await stage.aether(undefined, undefined, true) };
-  const warmUp = { inFlight, total: quick ? 2_000 : 30_000 };
+  const warmUp = { inFlight, total: quick ? 2_000 : 20_000 };
   await clusters.with.load(warmUp);
   const total = Math.ceil((await clusters.without.load(warmUp)).perSecond * seconds);
   const measured = { with: new Array<CommitRound>(), without: new Array<CommitRound>() };

@@ -28,7 +28,7 @@ const idle = (data: AgentsData): string =>
       whole(step.agents),
       step.sessions.map(whole).join(" / "),
       step.cpu.map(tenths).join(" / "),
-      step.quietCpu === null ? "" : tenths(step.quietCpu),
+      step.quietCpu === undefined ? "" : tenths(step.quietCpu),
       step.residentMiB.map(whole).join(" / "),
       step.entries,
     ]),
@@ -74,8 +74,10 @@ const commits = ({ commits: rounds }: AgentsData): string =>
     }),
   ]);
 
-const move = ({ move: { agents, confirmedMs, leasesLapsed } }: AgentsData): string =>
-  `A follower dies: its ${whole(agents)} agents are confirmed elsewhere after ${seconds(confirmedMs)}, and ${whole(leasesLapsed)} leases lapse.`;
+const move = ({ move: m }: AgentsData): string =>
+  m === undefined
+    ? "A follower's death was not measured."
+    : `A follower dies: its ${whole(m.agents)} agents are confirmed after ${seconds(m.confirmedMs)}, and ${whole(m.leasesLapsed)} leases lapse.`;
 
 const storm = ({ storm: s }: AgentsData): string =>
   markdown([
@@ -85,7 +87,7 @@ const storm = ({ storm: s }: AgentsData): string =>
     ["slowest commit from then on", `${whole(s.slowestCommitMs)} ms`],
     ...Object.entries(s.dials).map(([why, count]) => [`dials after "${why}"`, whole(count)]),
     ["longest stall of the process that holds the agents", `${whole(s.loadStallMs)} ms`],
-    ["% of a core: that process / the two members", [s.loadCpu, ...s.membersCpu].map(whole).join(" / ")],
+    ["% of a core: that process / the two members", s.cpu?.map(whole).join(" / ") ?? "not measured"],
     ["all agents confirmed after", s.confirmedMs === null ? "**more than a minute**" : seconds(s.confirmedMs)],
     ["live agents suspected", whole(s.wronglySuspected)],
     ["agents whose lease lapsed", whole(s.leasesLapsed)],
@@ -104,11 +106,11 @@ const nomad = [
 const detection = ({ detection: { suspectedMs, lostMs }, storm: s }: AgentsData): string =>
   [
     markdown([
-      ["a node dies", "heartbeat every", "suspected after", "lost after", "lost, if the leader dies too"],
+      ["a node dies", "heartbeat every", "suspected after", "lost after", "first verdict, if the leader dies too"],
       [
         `Aether, ${whole(s.agents)} agents`,
         `${beatMs / 1_000} s`,
-        ...[suspectedMs, lostMs, s.lostMs].map((ms) => spread(ms, seconds)),
+        ...[suspectedMs, lostMs, s.suspectedMs].map((ms) => spread(ms, seconds)),
       ],
       ...nomad.map(([clients, every, down]) => [`Nomad, ${clients} clients`, every, "", down, "300 s"]),
     ]),

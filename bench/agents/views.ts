@@ -13,9 +13,12 @@ interface Change {
   viewed: number;
 }
 
+/** Below what one client takes. */
+const unansweredMax = 4_000;
+
 const latency = (ms: readonly number[]): Latency => ({ p50: quantile(ms, 0.5), p99: quantile(ms, 0.99) });
 
-/** Submits at a fixed pace, whatever the answers do. Use each pace once: it names the label. */
+/** Submits at a fixed pace, whatever the answers do; a change that waits for room counts as submitted. Use each pace once: it names the label. */
 export async function viewTimes(fleet: Fleet, perSecond: number, ms: number): Promise<ViewTimes> {
   const label = `pace-${perSecond}`;
   const changes: Change[] = [];
@@ -28,6 +31,7 @@ export async function viewTimes(fleet: Fleet, perSecond: number, ms: number): Pr
     };
     return { name: box.name, awaited };
   });
+  const answers: Promise<unknown>[] = [];
   const began = performance.now();
   for (let n = 0; n < (perSecond * ms) / 1_000; n++) {
     const earlyMs = began + (1_000 * n) / perSecond - performance.now();
@@ -36,7 +40,8 @@ export async function viewTimes(fleet: Fleet, perSecond: number, ms: number): Pr
     const change = { n, submitted: performance.now(), acknowledged: 0, viewed: 0 };
     changes.push(change);
     awaited.push(change);
-    fleet.submit(LabelAgent.of(name, { labels: { [label]: String(n) } })).then(
+    const submit = (): Promise<void> => fleet.submit(LabelAgent.of(name, { labels: { [label]: String(n) } }));
+    answers[n] = (answers[n - unansweredMax]?.then(submit) ?? submit()).then(
       () => (change.acknowledged = performance.now()),
       (error: Error) => refusals.push(error),
     );
