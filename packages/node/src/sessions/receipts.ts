@@ -35,9 +35,9 @@ export class Recorder {
   constructor(p: SessionPorts, views: Views, sessions: ReadonlyMap<string, Session>) {
     this.#p = p;
     this.#views = views;
-    this.#window = new CommandWindow(([session, command], done) => {
-      if (sessions.get(session.name) !== session) return done(sessionEnded);
-      void p.gateway.settle({ command, actor: { name: session.name, role: "agent" }, request: null }, deadlineMs).then(done);
+    this.#window = new CommandWindow(([session, command], answer) => {
+      if (sessions.get(session.name) !== session) return answer(sessionEnded);
+      void p.gateway.settle({ command, actor: { name: session.name, role: "agent" }, request: null }, deadlineMs).then(answer);
     }, inFlightMax);
   }
 
