@@ -27,10 +27,10 @@ const download = (path: string) => script({ t: "download", placement: "", path }
 
 const long = "n".repeat(200);
 const oddTree = String.raw`mkdir -p tree/empty tree/${long}; cd tree; seq 999 > ${long}/${long}; ln ${long}/${long} hard; ln -s ${long}/${long} soft
-  for name in -rf 'a b' '*' '$(x)' ..x .h 'é漢' "$(printf 'l\n\377')"; do echo "$name" > "./$name"; done; : > run; chmod 755 run`;
+  for name in -rf 'a b' '*' '$(x)' ..x .h 'é漢' "$(printf 'l\n\377')"; do echo "$name" > "./$name"; done; touch $(seq 110) run; chmod 755 run`;
 
 it("a folder with odd names is merged into the workload, and comes back", async () => {
-  sh(`mkdir -p in/tree; echo old > in/tree/run; echo > in/tree/kept; ${oddTree}`);
+  sh(`mkdir -p in/tree/${long}; echo old > in/tree/run; echo > in/tree/kept; ${oddTree}`);
   expect(upload(await packed("tree"), "in", "tree").status).toBe(0);
   await unpacked(download("in/tree").stdout);
   sh("rm got/kept; diff -r --no-dereference tree got; test -x got/run");

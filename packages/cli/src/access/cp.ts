@@ -28,10 +28,9 @@ export const run: Run = async (call, shell) => {
   const [, workload = "", path = ""] = from ?? to ?? [];
   const remote = { ...(await findRunning(call, shell, workload)), path };
   const tally: Tally = { files: 0, bytes: 0, skipped: [] };
-  const amount = (): string => `${counted(tally.files, "file")}, ${bytesText(tally.bytes)}`;
   const progress = follow(shell);
   const timer = setInterval(
-    () => progress.say(amount() + (tally.total ? ` of ${bytesText(tally.total)}` : "")),
+    () => progress.say(bytesText(tally.bytes) + (tally.total ? ` of ${bytesText(tally.total)}` : "")),
     shell.errIsTerminal ? 200 : 5_000,
   );
   try {
@@ -60,7 +59,7 @@ export const run: Run = async (call, shell) => {
     call,
     shell,
     { instance, node, files, bytes, skipped },
-    `copied ${amount()} ${from === null ? "to" : "from"} ${instance} on ${node}`,
+    `copied ${counted(files, "file")}, ${bytesText(bytes)} ${from === null ? "to" : "from"} ${instance} on ${node}`,
   );
   return exit.done;
 };

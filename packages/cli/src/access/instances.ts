@@ -1,14 +1,11 @@
 /** Which placements of a workload a command means. */
-import { apiPaths } from "@aether/core/api/client-paths";
 import type { InstanceShown, WorkloadShown } from "@aether/core/scheduler/shapes";
-import type { Api } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";
+import { readWorkload } from "../placement/read.ts";
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
-
-export const getWorkload = (api: Api, name: string): Promise<WorkloadShown> => api.call("GET", apiPaths.workloads.get(name));
 
 /** Those that `--instance` names, by instance, and then the newest first. */
 export function placementsOf({ name: workload, instances, earlier }: WorkloadShown, given: string | undefined): InstanceShown[] {
@@ -28,7 +25,7 @@ export async function findRunning(
   name: string,
 ): Promise<{ context: Context; instance: InstanceShown }> {
   const connection = await connect(call, shell);
-  const workload = await getWorkload(connection.api, name).finally(() => connection.close());
+  const workload = await readWorkload(connection.api, name).finally(() => connection.close());
   const named = placementsOf(workload, call.text("instance"));
   const [instance, other] = named.filter(({ state }) => state === "running");
   if (instance === undefined) {

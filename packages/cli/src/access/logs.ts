@@ -2,10 +2,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { InstanceShown, WorkloadShown } from "@aether/core/scheduler/shapes";
 import { connect, type Connection } from "../context/connection.ts";
+import { readWorkload } from "../placement/read.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
-import { getWorkload, placementsOf } from "./instances.ts";
+import { placementsOf } from "./instances.ts";
 import { PlacementLog, type LogOutput } from "./placement-log.ts";
 
 const watchMs = 1_000;
@@ -17,7 +18,7 @@ export const run: Run = async (call, shell) => {
     throw usage("a previous log does not grow", "leave out --follow or --previous");
   const connection = await connect(call, shell);
   try {
-    const workload = await getWorkload(connection.api, call.arg("workload"));
+    const workload = await readWorkload(connection.api, call.arg("workload"));
     const chosen = choose(workload, call);
     const output: LogOutput = { shell, json: call.output === "json", prefixed: new Set(chosen.map(({ name }) => name)).size > 1 };
     const logs = chosen.map((instance) => new PlacementLog(connection.context, instance, call.integer("lines"), output));
@@ -93,7 +94,7 @@ async function follow(
     }
     await sleep(watchMs);
     try {
-      workload = await getWorkload(api, first.name);
+      workload = await readWorkload(api, first.name);
     } catch (error) {
       if (!(error instanceof Failure) || error.code !== exit.notReady) throw error;
     }

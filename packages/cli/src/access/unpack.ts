@@ -1,6 +1,16 @@
 /** Unpacks what a workload sent. The workload is not trusted: it chooses names only below the target, and no link is ever followed. */
-import { linkSync, lstatSync, mkdirSync, readdirSync, renameSync, symlinkSync, utimesSync } from "node:fs";
-import { writeFile } from "node:fs/promises";
+import {
+  closeSync,
+  linkSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import type { Tally } from "./pack.ts";
 import { BadArchive, byteName, nameBytes, readTar, tarTypes } from "./tar.ts";
 
@@ -22,7 +32,7 @@ export async function unpack(archive: AsyncIterable<Buffer>, root: string, tally
     else if (type === tarTypes.hardLink) linkSync(pathOf(link), path);
     else if (type === tarTypes.file) {
       if (name === ".") tally.total = entry.size;
-      await writeFile(path, counted(body, tally), { flag: "wx", mode: mode & 0o777 });
+      await fill(openSync(path, "wx", mode & 0o777), body, tally);
       utimesSync(path, entry.mtimeS, entry.mtimeS);
     } else {
       tally.skipped.push(nameBytes(name).toString());
@@ -34,10 +44,14 @@ export async function unpack(archive: AsyncIterable<Buffer>, root: string, tally
   if (made.size === 0) throw new BadArchive("it is empty");
 }
 
-async function* counted(body: AsyncIterable<Buffer>, tally: Tally): AsyncGenerator<Buffer> {
-  for await (const bytes of body) {
-    tally.bytes += bytes.length;
-    yield bytes;
+async function fill(file: number, body: AsyncIterable<Buffer>, tally: Tally): Promise<void> {
+  try {
+    for await (const bytes of body) {
+      writeFileSync(file, bytes);
+      tally.bytes += bytes.length;
+    }
+  } finally {
+    closeSync(file);
   }
 }
 

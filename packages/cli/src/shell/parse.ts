@@ -129,6 +129,8 @@ function readFlags(words: readonly string[], command: CommandSpec) {
       continue;
     }
     const flag = findFlag(word, flags);
+    if (flag === undefined && command.args.at(-1)?.name === "command" && loose.length >= command.args.length)
+      throw usage(`${line} has no flag ${word.split("=", 1)[0]}`, "if it is the command's, write -- before the command");
     if (flag === undefined) throw unknownFlag(word, flags, line);
     if (values.has(flag.name) && flag.many !== true) throw usage(`--${flag.name} is given twice`, `see: ${line} --help`);
     if (flag.kind === "switch") {

@@ -12,14 +12,19 @@ exec tar -chf - "./\${1##*/}"`;
 
 /** Unpacks on the target's file system, and renames only when the last entry has come: tar accepts an archive that is cut between entries. */
 const upload = `set -e
-put() {
+put() (
   if [ -L "$2" ]; then rm -f "$2"; fi
-  if [ ! -d "$2" ]; then mv -f "$1" "$2"; return; fi
+  if [ ! -d "$2" ]; then mv -f "$1" "$2"; exit; fi
   if [ -L "$1" ] || [ ! -d "$1" ]; then printf '%s is a folder\\n' "$2" >&2; exit 1; fi
-  for f in "$1"/* "$1"/.[!.]* "$1"/..?*; do
-    if [ -e "$f" ] || [ -L "$f" ]; then put "$f" "$2/\${f##*/}"; fi
+  from=$1 into=$2
+  set --
+  for f in "$from"/* "$from"/.[!.]* "$from"/..?*; do
+    [ -e "$f" ] || [ -L "$f" ] || continue
+    if [ -d "$into/\${f##*/}" ]; then put "$f" "$into/\${f##*/}"; else set -- "$@" "$f"; fi
+    if [ $# = 100 ]; then mv -f "$@" "$into"; set --; fi
   done
-}
+  [ $# = 0 ] || mv -f "$@" "$into"
+)
 to=$1
 if [ -d "$to" ]; then to=$to/$2; fi
 if [ -d "$to" ]; then to=$to/.; fi
@@ -42,7 +47,7 @@ export function orderOf(request: AccessRequest, session: string): Extract<Stream
 }
 
 export function recordOf(request: AccessRequest): Pick<typeof AccessOpened.Type, "kind" | "target"> {
-  if (request.t !== "exec") return { kind: request.t, target: request.path };
+  if (request.t !== "exec") return { kind: request.t, target: request.path || "." };
   const [target = ""] = request.command;
   return { kind: target === "" || request.terminal !== undefined ? "shell" : "exec", target };
 }
