@@ -28,8 +28,8 @@ const texts: readonly Text[] = files.flatMap((file) => {
   }));
 });
 
-/** From the word after `aether` to a mark, a remark or the end. */
-const mention = /(`?)\baether (?=[a-z])((?:(?! {2}| #| …)[^;,:()|·\n`&>])+)/g;
+/** From the word after `aether` to a mark, a remark or the end. The colon of cp's WORKLOAD:PATH is no mark. */
+const mention = /(`?)\baether (?=[a-z])((?:(?! {2}| #| …)[^;,:()|·\n`&>]|(?<=aether cp \S+):)+)/g;
 /** What follows where aether itself is spoken of. */
 const aboutAether = new Set(["command", "checkpoint", "runs", "that", "works"]);
 

@@ -177,11 +177,11 @@ describe("access to workloads", { timeout: 120_000 }, () => {
     const command = await sleeper();
     const agent = operator.instances("agent-instances").find(({ name }) => name === node)?.process;
     if (!agent) throw new Error(`no agent runs as ${node}`);
-    signalProcess(agent, "SIGSTOP");
+    process.kill(agent.pid, "SIGSTOP");
     await sh(`aether node revoke ${node}`);
     // Sooner than silence would end it.
     await expect.poll(() => command.process.exitCode, { timeout: 20_000 }).toBe(exit.notReady);
-    signalProcess(agent, "SIGCONT");
+    process.kill(agent.pid, "SIGCONT");
     await command.isKilled();
   });
 });
