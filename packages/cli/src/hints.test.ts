@@ -35,7 +35,7 @@ const aboutAether = new Set(["command", "checkpoint", "runs", "that", "works"]);
 
 /** A line of a terminal in words; placeholders for numbers and times become such. */
 const wordsOf = (line: string): readonly string[] =>
-  [...line.replace(/\.? *$/, "").matchAll(/'([^']*)'|[^ ]+/g)].map(([word, quoted]) => {
+  [...line.replace(/(?:(?<! )\.)? *$/, "").matchAll(/'([^']*)'|[^ ]+/g)].map(([word, quoted]) => {
     if (word === "N") return "3";
     return word === "TIME" ? "1m" : (quoted ?? word);
   });
