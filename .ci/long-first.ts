@@ -15,6 +15,7 @@ const long = [
   "box.process",
   "qemu.process",
   "workloads.process",
+  "artifacts.process",
   "previous-release.process",
   "pages.process",
   "recover.process",

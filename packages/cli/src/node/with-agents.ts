@@ -1,4 +1,4 @@
-/** A connection for a command about agents. It explains the refusals of invalid input, and of a cluster that is too old. */
+/** A connection for a command about agents or artifacts. It explains the refusals of invalid input, and of a cluster that is too old. */
 import { agentLevelFirst } from "@aether/core/agent-protocol/endpoint";
 import { connect, type Connection } from "../context/connection.ts";
 import type { Invocation } from "../shell/command.ts";
@@ -21,12 +21,13 @@ export async function withAgents<A>(call: Invocation, shell: Shell, use: (connec
         );
       throw usage(message, `see: ${help}`);
     }
+    const things = call.command.path[0] === "artifact" ? "artifacts" : "agents";
     if (error.reason === "feature_level")
-      throw new Failure(error.code, `agents need feature level ${agentLevelFirst}, and this cluster is below it`, error.hint);
+      throw new Failure(error.code, `${things} need feature level ${agentLevelFirst}, and this cluster is below it`, error.hint);
     if (error.reason !== "not_found" || !error.message.startsWith("there is nothing at ")) throw error;
     throw new Failure(
       exit.rejected,
-      "agents need release 0.3.0, and the member that answered is older",
+      `${things} need release 0.3.0, and the member that answered is older`,
       "see: aether cluster upgrade --help",
     );
   } finally {

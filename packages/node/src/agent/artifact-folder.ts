@@ -200,7 +200,11 @@ export async function* inParts(pieces: AsyncIterable<Uint8Array>): AsyncGenerato
 
 async function sync(path: string): Promise<void> {
   const handle = await open(path);
-  await handle.sync().finally(() => handle.close());
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
 }
 
 const stampOf = (file: string): Promise<string> => stat(file).then(({ ino, size, mtimeMs }) => `${ino} ${size} ${mtimeMs}`);
