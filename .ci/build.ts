@@ -5,7 +5,7 @@
  */
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
-import { build, type BuildOptions, type Metafile } from "esbuild";
+import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild";
 import { listContents } from "./package/contents.ts";
 import { bundledPackages, thirdPartyNotices } from "./package/notices.ts";
 
@@ -17,6 +17,17 @@ const daemonCopy = "packages/cli/dist/aetherd.js";
 
 /** Native modules, and those that ws looks for but does not need: found in node_modules at run time. */
 const external = ["classic-level", "msgpackr-extract", "node-pty", "bufferutil", "utf-8-validate"];
+
+/** Importing node:http reads its getter `WebSocket`, which loads undici and costs an agent 2 MiB. Requiring it does not. */
+const requireHttp: Plugin = {
+  name: "require-http",
+  setup(plugin) {
+    plugin.onResolve({ filter: /^node:http$/ }, ({ kind, path }) =>
+      kind === "require-call" ? null : { path, namespace: "required" },
+    );
+    plugin.onLoad({ filter: /./, namespace: "required" }, ({ path }) => ({ contents: `module.exports = require("${path}");` }));
+  },
+};
 
 const shared: BuildOptions = {
   absWorkingDir: root,
@@ -79,7 +90,7 @@ function removeOld(dist: string, made: ReadonlySet<string>): void {
 
 const metafiles = [
   await bundle("aether", "packages/cli", { splitting: true, chunkNames: "parts/[name]-[hash]" }),
-  await bundle("aetherd", "packages/node", {}),
+  await bundle("aetherd", "packages/node", { plugins: [requireHttp] }),
 ];
 replaceOld(at(daemonCopy), readFileSync(at("packages/node/dist/aetherd.js")));
 replaceOld(at("packages/cli/LICENSE"), readFileSync(at("LICENSE")));
