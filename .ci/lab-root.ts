@@ -1,5 +1,9 @@
-/** Builds the Debian root of the hosts lab ahead of the tests, so that they neither wait for it nor share the disk with it. */
+/** Builds the roots of the hosts lab and of the guest ahead of the tests, which then neither wait for them nor share the disk with them. */
 import { debianRoot } from "../packages/cloud/src/testing/hosts/debian-root.ts";
 import { labObstacle } from "../packages/cloud/src/testing/hosts/lab.ts";
+import { guestImage, guestObstacle } from "../packages/node/src/testing/guest/guest.ts";
 
-if (labObstacle() === null) await debianRoot();
+await Promise.allSettled([
+  ...(labObstacle() === null ? [debianRoot()] : []),
+  ...(guestObstacle() === null ? [guestImage()] : []),
+]);

@@ -101,7 +101,7 @@ function machine(image: string, ports: readonly number[]): readonly string[] {
   ].flat();
 }
 
-async function guestImage(): Promise<string> {
+export async function guestImage(): Promise<string> {
   const cache = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "aether-guest");
   mkdirSync(cache, { recursive: true });
   const recipe = createHash("sha256").update(process.version);
