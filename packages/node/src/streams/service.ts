@@ -1,5 +1,6 @@
 /** A member's side of streams: it checks a request, reaches the agent, records the access, and passes frames (docs/internals/streams.md). */
 import { randomBytes } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import { orderOf, recordOf } from "@aether/core/access/order";
 import { accessRoutes, type AccessRequest, type LogsRequest, type StreamOrder } from "@aether/core/access/routes";
 import { agents, standingOf } from "@aether/core/agent/state";
@@ -29,6 +30,8 @@ export interface StreamClient {
 }
 
 const barrierMs = 5_000;
+const redialMs = 10_000;
+const againMs = 1_000;
 const sweepMs = 10_000;
 
 export class StreamService {
@@ -66,7 +69,7 @@ export class StreamService {
     if (row?.workload !== workload)
       return reject("not_found", `${workload} has no placement ${placement}`, "aether workload list");
     const { node } = row;
-    const agent = (await this.reachOwn(node)) ?? (await this.#reach(node, () => this.#throughOthers(node)));
+    const agent = await this.#find(node);
     if (agent === null) return reject("not_ready", `its node ${node} does not answer`, `aether node show ${node}`);
     const begin = (order: StreamOrder): Promise<number | null> => {
       if (ws.readyState !== ws.OPEN) return Promise.resolve(null);
@@ -87,6 +90,17 @@ export class StreamService {
   /** A websocket to an agent whose session is at this member. */
   reachOwn(node: string): Promise<WebSocket | null> {
     return this.#reach(node, (key) => this.#p.summon(node, key));
+  }
+
+  /** An agent that counts as reachable may be between two sessions, and gets time to dial. */
+  async #find(node: string): Promise<WebSocket | null> {
+    const until = performance.now() + redialMs;
+    for (;;) {
+      const ws = (await this.reachOwn(node)) ?? (await this.#reach(node, () => this.#throughOthers(node)));
+      if (ws !== null || performance.now() > until || this.#p.store.world.get(agents, node)?.row.contact !== "reachable")
+        return ws;
+      await sleep(againMs);
+    }
   }
 
   async #reach(node: string, open: (key: string) => Promise<WebSocket | null>): Promise<WebSocket | null> {
