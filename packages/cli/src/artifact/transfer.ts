@@ -12,7 +12,7 @@ export interface Transfer extends UploadRequest {
   readonly say: (doing: string, done: number) => void;
 }
 
-const timeoutMs = 40_000;
+const timeoutMs = 25_000;
 /** Without progress. Members also get the time to hash the file, at 20 MB a second. */
 const patienceMs = (bytes: number): number => 120_000 + bytes / 20_000;
 
@@ -28,14 +28,14 @@ export async function transferArtifact(connection: Connection, transfer: Transfe
     }
   }
   const causes = new Set(failures.map(({ message }) => `\n  ${message.replace(/^no member answers: /, "no answer from ")}`));
-  const isFull = failures.some(({ reason }) => reason === "overloaded");
+  const isFull = failures.some(({ reason }) => reason === "too_large");
   const hint = isFull ? "make room there, then run this again" : "run this again to resume it; see: aether cluster status";
   throw new Failure(exit.notReady, `the upload did not finish:${[...causes].join("")}`, hint);
 }
 
 /** A member that dies resets the connection, as one does that refuses a certificate. */
 const isOfOneMember = ({ code, reason, message }: Failure): boolean =>
-  code === exit.notReady || reason === "ambiguous" || message.endsWith(" ECONNRESET");
+  code === exit.notReady || reason === "too_large" || reason === "ambiguous" || message.endsWith(" ECONNRESET");
 
 /** To one member. */
 export async function transferTo(api: Api, transfer: Transfer): Promise<readonly Copy[]> {

@@ -111,5 +111,5 @@ function diskRefusal(node: string, error: unknown): Rejection {
   const message = `${node}: ${(error as Error).message}`;
   if (error instanceof DigestMismatch)
     return reject("conflict", message, "the file changed or was damaged during the upload: run this again");
-  return reject(error instanceof NoRoom ? "overloaded" : "not_ready", message, "upload through another member");
+  return reject(error instanceof NoRoom ? "too_large" : "not_ready", message, "upload through another member");
 }
