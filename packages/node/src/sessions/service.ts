@@ -8,6 +8,7 @@ import type { ClusterCa } from "../identity/cluster-ca.ts";
 import { clientTls, type TlsMaterial } from "../identity/tls.ts";
 import { makePeerHttp, type PeerHttp } from "../member/peer-http.ts";
 import { readOpenFilesMax } from "../process/usage.ts";
+import { askMembers } from "./ask-members.ts";
 import { keepAuthority } from "./authority.ts";
 import { Hub } from "./hub.ts";
 import { listenForAgents, type ServeArtifact } from "./listener.ts";
@@ -32,8 +33,6 @@ const connectionsMax = 20_000;
 const tellMs = 3_000;
 const listenAgainMs = 5_000;
 const toldMs = 60_000;
-/** The share of a question's time that other members get; the rest is for the way there and back. */
-const remoteShare = 0.8;
 const repliesBytesMax = 16 * 1024 * 1024;
 
 export class AgentService {
@@ -84,14 +83,11 @@ export class AgentService {
     const { store, member, addressOf } = this.#p;
     const { voters, learners } = store.membership;
     const others = [...voters, ...learners].flatMap((id) => (id === member ? [] : (addressOf(id) ?? [])));
-    const passed = { ...question, withinMs: Math.floor(question.withinMs * remoteShare) };
-    const remote = others.map(async (address) => {
+    const remote = others.map((address) => async (passed: Question) => {
       const reply = await this.#http.ask.ask("POST", address, agentRoutes.routes.ask.path, question.withinMs, passed);
       return reply.ok && reply.status === 200 ? (reply.body as { readonly replies: readonly Reply[] }).replies : [];
     });
-    const all = (await Promise.all([this.hub.questions.ask(question), ...remote])).flat();
-    // A member may still hold the session that its agent has given up: the youngest reply counts.
-    return [...new Map(all.toSorted((a, b) => (b.ageMs ?? 0) - (a.ageMs ?? 0)).map((reply) => [reply.name, reply])).values()];
+    return askMembers(question, (own) => this.hub.questions.ask(own), remote);
   }
 
   stop(): void {
