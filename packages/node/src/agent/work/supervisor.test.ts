@@ -300,6 +300,17 @@ describe("a singleton", () => {
     expect(node.runs()).toBe(false);
   });
 
+  it("has not succeeded when it obeyed a signal whose cause could not be stored", async () => {
+    await node.show(placed(template), { leaseUntil: leaseMs });
+    node.disk = fails("ENOSPC");
+    await pass(leaseMs + 100);
+    node.exit(0);
+    await node.restartAgent();
+    node.disk = works;
+    await node.show(undefined, { leaseUntil: Date.now() + leaseMs });
+    expect(node.report()).toMatchObject({ phase: "running", restarts: 0 });
+  });
+
   it("does not start when the lease ends while its start is being stored", async () => {
     node.disk = () => new Promise((resolve) => setTimeout(resolve, leaseMs));
     await node.show(placed(template), { leaseUntil: leaseMs });

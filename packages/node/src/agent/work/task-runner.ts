@@ -200,6 +200,9 @@ export class TaskRunner {
     // The runtime shows the exit of the run before until a start has begun.
     const isStale = seen.state === "exited" && stage === "launching" && isDeepStrictEqual(seen.exit, report.exit);
     const exit = seen.state === "absent" || (isStale && seen.exit.code === 0) ? unknownExit : seen.exit;
+    // It may have obeyed a signal whose cause never reached the disk.
+    if (task.type !== "job" && exit.code === 0)
+      this.#record = { ...this.#record, cause: cause ?? this.#causeToStop(task, this.#wanted()) };
     const isInterrupted = task.type !== "job" && (hasBooted || isStale);
     return this.#judge(task, exit, isInterrupted ? { why: "interrupted", message: "the node has restarted" } : null);
   }
