@@ -35,7 +35,8 @@ export function isNews(before: readonly Tally[] | undefined, now: readonly Tally
   if (before === undefined) return true;
   const exceeds = (a: readonly Tally[], b: readonly Tally[]): boolean =>
     a.some((one) => !isUnheard(one) && b.every(({ reason }) => reason !== one.reason));
-  return exceeds(now, before) || (!now.some(isUnheard) && exceeds(before, now));
+  const refutable = now.some(isUnheard) ? before.filter(({ nodes }) => nodes === 0) : before;
+  return exceeds(now, before) || exceeds(refutable, now);
 }
 
 const noMatch = ["does not match", "do not match"] as const;

@@ -2,7 +2,7 @@
 import { DecideAuctions, type Lot, type Outcome, type Selection } from "../auction/commands.ts";
 import { AuctionClosed } from "../auction/events.ts";
 import { isNews, isUnheard, Tallies } from "../auction/reasons.ts";
-import { auctions } from "../auction/state.ts";
+import { auctions, knownReasons } from "../auction/state.ts";
 import { workloads } from "../workload/state.ts";
 import { WorkloadAuction } from "./auction.ts";
 import { Batch } from "./batch.ts";
@@ -40,7 +40,7 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
     const likeness = [vacancy.node, vacancy.replaces?.row.node, ...vacancy.avoid].join();
     const failure = hopeless.has(likeness) ? null : auction.place(vacancy);
     if (failure === null) continue;
-    const preemption = lot.patient && failure.others.some(isUnheard) ? null : auction.preempt(vacancy, failure);
+    const preemption = auction.preempt(vacancy, failure, !lot.patient || !failure.others.some(isUnheard));
     if (preemption === null) hopeless.add(likeness);
     else tallies.add(preemption, 0);
     if (counted.has(vacancy.node)) continue;
@@ -48,9 +48,9 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
     asked += failure.asked;
     for (const tally of failure.others) tallies.add(tally, tally.nodes);
   }
-  const [before, reasons] = [batch.world.get(auctions, workload.id)?.row.reasons, tallies.list()];
+  const [before, reasons] = [batch.world.get(auctions, workload.id)?.row, tallies.list()];
   if (lot.patient && reasons.some(isUnheard)) return "undecided";
   if (counted.size === 0 && before !== undefined) batch.add(AuctionClosed.of(workload.id, {}));
-  if (counted.size > 0 && isNews(before, reasons)) auction.recordFailure(asked, reasons);
+  if (counted.size > 0 && isNews(before && knownReasons(before), reasons)) auction.recordFailure(asked, reasons);
   return "decided";
 }

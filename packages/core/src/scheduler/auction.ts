@@ -86,7 +86,7 @@ export class WorkloadAuction {
   }
 
   /** Orders less important instances to stop, and holds their room against the rest of the batch. Null when that does not help. */
-  preempt(vacancy: Vacancy, { bidders }: Failure): Reason | null {
+  preempt(vacancy: Vacancy, { bidders }: Failure, mayEvict: boolean): Reason | null {
     if (!this.#rules.preemption) return null;
     const { world, stopped } = this.#batch;
     const reservation = this.#demandOf(vacancy);
@@ -97,7 +97,7 @@ export class WorkloadAuction {
       rules: this.#rules,
       stopped,
     });
-    if (eviction === undefined) return null;
+    if (eviction === undefined || (!mayEvict && eviction.victims.length > 0)) return null;
     for (const victim of eviction.victims.slice(0, victimsMax))
       this.#batch.stop(victim, { reason: "preempted", by: this.#workload.id });
     this.#reserve(eviction.bidder.name, reservation);

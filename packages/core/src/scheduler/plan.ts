@@ -4,7 +4,7 @@ import { auctions } from "../auction/state.ts";
 import { generations, isSettled } from "../generation/state.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
-import { PlacementRestartOrdered, PlacementStopOrdered, type StopReason } from "../placement/events.ts";
+import { PlacementRestartOrdered, PlacementRetired, PlacementStopOrdered, type StopReason } from "../placement/events.ts";
 import type { Placement } from "../placement/state.ts";
 import { wantsInstances } from "../workload/state.ts";
 import { cleanUp } from "./clean-up.ts";
@@ -84,6 +84,8 @@ class Planner {
     const [current, ...older] = instance.active;
     if (!instance.inSpec || !wantsInstances(this.#workload.row))
       return instance.active.forEach((each) => this.#stop(each, "unwanted"));
+    // A move has failed. The instance has not finished, because its old placement still runs.
+    if (current !== undefined && instance.finished !== undefined) this.events.push(PlacementRetired.of(instance.finished.id, {}));
     if (current === undefined || presenceOf(this.#world, current.row) !== "present") return this.#open(instance);
     if (isReady(this.#world, current)) for (const each of older) this.#stop(each, "replaced");
 

@@ -2,7 +2,7 @@
 import { agents } from "../agent/state.ts";
 import type { Reason } from "../auction/reasons.ts";
 import type { World } from "../kernel/world.ts";
-import type { Placement } from "../placement/state.ts";
+import type { Placement, PlacementRow } from "../placement/state.ts";
 import { volumesOf } from "../volume/state.ts";
 import { candidateOf, ineligibility, presenceOf } from "./eligibility.ts";
 import { isExclusive, type Instance, type Workload } from "./instances.ts";
@@ -46,7 +46,10 @@ export function vacancyOf(
   const stray = spec.template.singleton ? strayNode(world, name) : undefined;
   if (stray !== undefined) return { reason: "stray", detail: unprovenText(name, stray) };
 
-  const refusals = last?.row.ended === "refused" && last.row.run === run ? (last.row.refusals ?? 0) + 1 : 0;
+  // A move that fails is repeated as slowly as a refusal.
+  const isRefusal = ({ ended, retired, run: its }: PlacementRow): boolean =>
+    its === run && (ended === "refused" || (retired && active.length > 0));
+  const refusals = last !== undefined && isRefusal(last.row) ? (last.row.refusals ?? 0) + 1 : 0;
   const until = (last?.row.since ?? 0) + Math.min(refusedMsMax, refusedMs * 2 ** (refusals - refusalsAtOnce));
   if (refusals >= refusalsAtOnce && now < until)
     return {
@@ -69,7 +72,7 @@ export function vacancyOf(
       };
   }
   const isAvoided = ({ row }: Placement): boolean =>
-    row.ended === null ? row.moving : (row.moving || (row.ended === "refused" && row.run === run)) && now < row.since + avoidedMs;
+    row.ended === null ? row.moving : (row.moving || isRefusal(row)) && now < row.since + avoidedMs;
   return {
     slot,
     serial: (last?.row.serial ?? 0) + 1,

@@ -3,18 +3,23 @@ import { agents } from "@aether/core/agent/state";
 import type { Selection } from "@aether/core/auction/commands";
 import { Tallies } from "@aether/core/auction/reasons";
 import type { World } from "@aether/core/kernel/world";
+import { placements } from "@aether/core/placement/state";
 import { rulesOf } from "@aether/core/pool/state";
 import { candidateOf, ineligibility, type Candidate } from "@aether/core/scheduler/eligibility";
 import type { Constraints } from "@aether/core/workload-spec/spec";
 
+const turnsMax = 10_000;
+
 export class Candidates {
   readonly #world: World;
-  /** The one that has not been asked for longest comes first. */
   readonly #nodes = new Map<string, Candidate>();
   /** Of each agent, what plans depend on. Most changes of its row are receipts that leave this as it is. */
   readonly #seen = new Map<string, string>();
   /** They have gained room, or are about to, since they were last asked. */
   readonly #preferred = new Set<string>();
+  /** By the JSON of constraints that too many nodes match: the node whose turn was last. New ones go on from the latest of all. */
+  readonly #turns = new Map<string, string>();
+  #lastTurn = "";
 
   constructor(world: World) {
     this.#world = world;
@@ -52,19 +57,32 @@ export class Candidates {
       else others.add({ reason });
     }
     const { biddersMax } = rulesOf(this.#world, constraints.pool);
-    const preferred = eligible.filter((name) => this.#preferred.has(name)).slice(0, biddersMax >> 1);
-    const nodes = [...new Set([...preferred, ...eligible.slice(0, biddersMax)])].slice(0, biddersMax).toSorted();
+    eligible.sort();
+    const nodes = eligible.length > biddersMax ? this.#inTurn(eligible, biddersMax, JSON.stringify(constraints)) : eligible;
     if (eligible.length > nodes.length) others.add({ reason: "not-asked" }, eligible.length - nodes.length);
     if (this.#nodes.size === 0) others.add({ reason: "agents", detail: "the cluster has none; see aether agent join --help" }, 0);
     return { nodes, others: others.list() };
   }
 
-  /** Puts them at the end of the queue. */
   asked(names: Iterable<string>): void {
-    for (const name of names) {
-      const node = this.#nodes.get(name);
-      this.#preferred.delete(name);
-      if (node !== undefined && this.#nodes.delete(name)) this.#nodes.set(name, node);
-    }
+    for (const name of names) if (this.#preferred.has(name) && !this.#makesRoom(name)) this.#preferred.delete(name);
+  }
+
+  #inTurn(sorted: readonly string[], places: number, key: string): readonly string[] {
+    const last = this.#turns.get(key) ?? this.#lastTurn;
+    const queue = [...sorted.filter((name) => name > last), ...sorted.filter((name) => name <= last)];
+    const preferred = queue.filter((name) => this.#preferred.has(name));
+    const chosen = new Set(
+      [...new Set([...preferred.filter((name) => this.#makesRoom(name)), ...preferred])].slice(0, places >> 1),
+    );
+    for (const name of queue) if (chosen.size < places) chosen.add((this.#lastTurn = name));
+    if (this.#turns.size >= turnsMax) this.#turns.clear();
+    this.#turns.set(key, this.#lastTurn);
+    return [...chosen].toSorted();
+  }
+
+  /** An auction without this node would take other victims. */
+  #makesRoom(node: string): boolean {
+    return this.#world.countBy(placements, "preempted", node) > 0;
   }
 }

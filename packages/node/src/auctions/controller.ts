@@ -165,16 +165,19 @@ class Scheduler implements Reconciler {
     else this.#context.wakeIn(refusedMs);
   }
 
+  #holding(): readonly string[] {
+    return this.#world
+      .by(auctions, "reason", "preemption")
+      .slice(0, holdingMax)
+      .map(({ id }) => id);
+  }
+
   async #holdBatch(): Promise<void> {
     this.#nextBatchAt = Infinity;
     const [announcement, entries] = [new BatchAnnouncement(this.#world, this.#candidates), new Array<Entry>()];
     let [outcome, restMs]: [Outcome, number] = [{ served: 0, undecided: [] }, refusedMs];
     try {
-      const holding = this.#world
-        .by(auctions, "reason", "preemption")
-        .slice(0, holdingMax)
-        .map(({ id }) => id);
-      for (const entry of this.#queue.due(this.#p.timers.now(), holding)) {
+      for (const entry of this.#queue.due(this.#p.timers.now(), this.#holding())) {
         if (announcement.isFull) break;
         announcement.add(entry.workload, entry.vacancies, entry.tries);
         this.#queue.begin(entry);
@@ -186,9 +189,11 @@ class Scheduler implements Reconciler {
     } catch (error) {
       this.#errors.push(error);
     }
-    const now = this.#p.timers.now();
-    for (const [at, entry] of entries.entries())
-      this.#queue.end(entry, at >= outcome.served ? "unserved" : outcome.undecided.includes(at) ? "undecided" : "decided", now);
+    const [now, holding] = [this.#p.timers.now(), this.#holding()];
+    for (const [at, entry] of entries.entries()) {
+      const decided = holding.includes(entry.workload.id) ? "preempting" : "decided";
+      this.#queue.end(entry, at >= outcome.served ? "unserved" : outcome.undecided.includes(at) ? "undecided" : decided, now);
+    }
     // A plan may have changed with what others reserved, such as the room in its tenant's quota.
     this.#mark(entries.slice(0, outcome.served).map(({ workload }) => workload.id));
     this.#nextBatchAt = now + restMs;

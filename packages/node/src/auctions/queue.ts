@@ -64,10 +64,13 @@ export class AuctionQueue {
     entry.dueAt = Infinity;
   }
 
-  end(entry: Entry, result: "decided" | "undecided" | "unserved", now: number): void {
+  end(entry: Entry, result: "decided" | "preempting" | "undecided" | "unserved", now: number): void {
     if (result === "unserved") return void (entry.dueAt = -Infinity);
     this.#round.delete(entry.workload.id);
-    entry.dueAt = Math.min(entry.dueAt, now + (result === "decided" ? retryMs : Math.min(unheardMsMax, unheardMs * entry.tries)));
-    entry.tries += 1;
+    // Retries share a batch. Apart, two workloads could each get the same half of a large pool for ever.
+    const retryAt = (Math.floor(now / retryMs) + 1) * retryMs;
+    entry.dueAt = Math.min(entry.dueAt, result === "undecided" ? now + Math.min(unheardMsMax, unheardMs * entry.tries) : retryAt);
+    // It gets its patience back, so that one late answer from its victims' node costs no further victims.
+    entry.tries = result === "preempting" ? 0 : entry.tries + 1;
   }
 }

@@ -54,6 +54,8 @@ export class Market {
   readonly runner: Runner;
   /** Called after each entry. */
   onEntry = (): void => undefined;
+  /** What nodes report of a placement that is ordered to stop. */
+  stopsTo: "stopping" | "stopped" = "stopped";
   readonly #boxes = new Map<string, Box>();
   readonly #logged: string[] = [];
 
@@ -203,7 +205,7 @@ export class Market {
       ports,
       unenforced: [],
     } as const;
-    return stop === null ? { ...running, ...this.box(node).reports } : { ...running, phase: "stopped" };
+    return stop === null ? { ...running, ...this.box(node).reports } : { ...running, phase: this.stopsTo };
   }
 
   async #ask(question: Question): Promise<readonly Reply[]> {
