@@ -2,6 +2,7 @@
 import type { DeviceFaults } from "./disk/device.ts";
 import type { NetworkFaults } from "./net/network.ts";
 import { agentFaultKinds, besideAgents, drawAgents, hasAgents, type AgentsPlan } from "./plan-agents.ts";
+import { drawWorkloads, hasWorkloads, workloadFaultKinds, type WorkloadsPlan } from "./plan-workloads.ts";
 import { drawServices, idleControllers, type ServicesPlan } from "./plan-services.ts";
 import { makeStream, type Stream } from "./world/stream.ts";
 
@@ -35,6 +36,7 @@ export const faultKinds = [
   "cloud",
   "refusal",
   ...agentFaultKinds,
+  ...workloadFaultKinds,
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
@@ -47,7 +49,7 @@ export type Defect = (typeof defects)[number];
  * faults show only where it meets itself: a half of the voters that elects, a write that ends when its entry is no more.
  */
 export const profiles = ["elections", "slowDisks", "overwrites", "snapshots"] as const;
-export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | "agents" | "none";
+export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | "agents" | "workloads" | "none";
 
 export interface RunOptions {
   readonly seed: number;
@@ -59,6 +61,8 @@ export interface RunOptions {
   readonly mixed?: boolean;
   /** Whether the run has the profile `agents`. Default: the seed decides. */
   readonly agents?: boolean;
+  /** The same for `workloads`. The seed decides only if `agents` is not given. */
+  readonly workloads?: boolean;
   /** Taken as it is in place of what the seed would draw; `forMs` alone stands over it. */
   readonly plan?: PinnedPlan;
 }
@@ -129,6 +133,7 @@ export interface Plan extends ServicesPlan {
   /** Only in runs with mixed versions. */
   readonly upgrade?: UpgradePlan;
   readonly agents?: AgentsPlan;
+  readonly workloads?: WorkloadsPlan;
 }
 
 export interface UpgradePlan {
@@ -156,6 +161,10 @@ export function drawPlan(options: RunOptions): Plan {
   if (options.mixed === true) return withUpgrade(drawPlan({ ...options, mixed: false, agents: false }), options.forMs);
   const { seed, without = [] } = options;
   const off = leaveOut(without);
+  if (options.workloads ?? (options.agents === undefined && hasWorkloads(seed))) {
+    const plan = withAgents({ ...options, workloads: false }, { ...drawAgents(seed, off), copiesPerS: 0 });
+    return { ...plan, profile: "workloads", workloads: drawWorkloads(seed, off) };
+  }
   if (options.agents ?? hasAgents(seed)) return withAgents(options, drawAgents(seed, off));
   const draw = makeStream(seed, "mood");
   const profile: WorkloadProfile = draw.chance(0.5) ? "none" : draw.pick(profiles);

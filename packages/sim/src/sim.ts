@@ -6,11 +6,13 @@ import { readRegression, writeRegression } from "./regressions.ts";
 import { commitOf } from "./soak/record.ts";
 import { runProgram } from "./program.ts";
 
-const usage = `usage: npm run sim -- --seed N [--mixed | --agents] [--timeline] [--for MS] [--without KIND,KIND] [--defect NAME] [--pin FILE]
+const usage = `usage: npm run sim -- --seed N [--mixed | --agents | --workloads] [--timeline] [--for MS] [--without KIND,KIND]
+                      [--defect NAME] [--pin FILE]
        npm run sim -- --plan FILE [--timeline] [--for MS]
   --seed N          which run to simulate: a whole number
   --mixed           the first release forms the cluster, which is upgraded under the faults
   --agents          agents join, carry jobs and fail beside the members
+  --workloads       agents bid for workloads and run them
   --plan FILE       the run pinned in this file (packages/sim/regressions holds some)
   --pin FILE        write the run's plan to this new file if it is broken, to be simulated again when seeds have moved
   --found TEXT      with --pin: what was wrong, for the next reader
@@ -38,6 +40,7 @@ function parse(): Options {
       timeline: { type: "boolean", default: false },
       mixed: { type: "boolean", default: false },
       agents: { type: "boolean", default: false },
+      workloads: { type: "boolean", default: false },
       for: { type: "string" },
       without: { type: "string", default: "" },
       defect: { type: "string" },
@@ -48,7 +51,7 @@ function parse(): Options {
   const without = values.without.split(",").filter((kind) => kind !== "");
   const forMs = values.for === undefined ? undefined : Number(values.for);
   if ((values.seed === undefined) === (plan === undefined)) throw new Error("say --seed or --plan");
-  if (values.mixed && values.agents) throw new Error("say --mixed or --agents: the first release has no agents");
+  if (values.mixed && (values.agents || values.workloads)) throw new Error("say --mixed alone: the first release has no agents");
   if (!Number.isSafeInteger(seed) || seed < 0) throw new Error("--seed takes a whole number");
   if (forMs !== undefined && !(forMs >= 0)) throw new Error("--for takes milliseconds");
   for (const kind of without) if (!faultKinds.includes(kind as FaultKind)) throw new Error(`no fault is called ${kind}`);
@@ -58,6 +61,7 @@ function parse(): Options {
     seed,
     mixed: values.mixed,
     ...(values.agents ? { agents: true } : {}),
+    ...(values.workloads ? { workloads: true } : {}),
     without: without as FaultKind[],
     ...(plan === undefined ? {} : { plan }),
     ...(forMs === undefined ? {} : { forMs }),

@@ -27,6 +27,7 @@ import { calm } from "./net/network.ts";
 import { LastDisk } from "./recovering/last-disk.ts";
 import { sumOf } from "./counts.ts";
 import { RollingUpgrade } from "./upgrade/rolling-upgrade.ts";
+import { Workloads } from "./workloads/workloads.ts";
 import { every } from "./world/every.ts";
 import { drawPlan, type RunOptions, type Plan } from "./plan.ts";
 
@@ -76,6 +77,7 @@ class Simulation {
   readonly #backups: Backups;
   readonly #upgrade: RollingUpgrade | null;
   readonly #agents: Agents | null;
+  readonly #workloads: Workloads | undefined;
   readonly #watchers: Watcher[] = [];
   #readmitting = new Set<SimNode>();
 
@@ -84,7 +86,8 @@ class Simulation {
     this.#injector = new FaultInjector(this.cluster);
     this.#backups = new Backups(this.cluster);
     this.#upgrade = plan.upgrade === undefined ? null : new RollingUpgrade(this.cluster, plan.upgrade);
-    this.#agents = plan.agents === undefined ? null : new Agents(this.cluster, plan.agents);
+    this.#workloads = plan.agents && plan.workloads && new Workloads(this.cluster, plan.agents, plan.workloads);
+    this.#agents = plan.agents === undefined ? null : new Agents(this.cluster, plan.agents, this.#workloads?.workOf);
   }
 
   async run(): Promise<void> {
@@ -101,6 +104,7 @@ class Simulation {
     this.#injector.start();
     this.#upgrade?.start();
     this.#agents?.start();
+    this.#workloads?.start();
     await this.#pass(until, () => world.now >= until);
     this.#injector.stop();
     if (this.#upgrade !== null) this.#upgrade.resting = true;
@@ -140,6 +144,7 @@ class Simulation {
       ...named("cloud", this.cluster.cloud.counts),
       ...named("watch", watched),
       ...named("agents", this.#agents?.counts ?? {}),
+      ...named("workloads", this.#workloads?.counts ?? {}),
       ...named("upgrade", this.#upgrade?.counts ?? {}),
     ]);
   }
@@ -283,11 +288,12 @@ class Simulation {
       await this.#must("an upgrade comes to its end", limits.converge, () => met() && upgrade.done);
       upgrade.resting = true;
     }
-    if (this.#agents !== null) {
-      const unsettled = (): string => this.#agents?.unsettled().join("; ") ?? "";
-      const settled = every(500, cluster.world, () => met() && unsettled() === "");
-      await this.#must("agents settle after the faults", limits.agents, settled, unsettled);
-    }
+    const settle = (rule: string, wrong: () => readonly string[]): Promise<void> => {
+      const settled = every(500, cluster.world, () => met() && wrong().length === 0);
+      return this.#must(rule, limits.agents, settled, () => wrong().join("; "));
+    };
+    if (this.#agents !== null) await settle("agents settle after the faults", () => this.#agents?.unsettled() ?? []);
+    await this.#workloads?.conclude(settle);
     const loads = [...this.#clients, ...this.#restorers];
     for (const load of loads) load.resting = true;
     await this.#must("clients come to an end", limits.drain, () => loads.every(({ busy }) => !busy));

@@ -24,12 +24,13 @@ export class Agents {
   readonly #ports: BoxPorts;
 
   /** Before the first member starts. */
-  constructor(cluster: Cluster, plan: AgentsPlan) {
+  constructor(cluster: Cluster, plan: AgentsPlan, workOf?: BoxPorts["workOf"]) {
     const scene = (this.#scene = new Scene(cluster, plan));
     const rules = (this.#rules = new AgentRules(scene, this.#boxes));
     const hubs = new Hubs(scene);
     cluster.history.onEntry = (events, index) => cluster.observe(() => rules.committed(events, index));
     this.#ports = {
+      workOf,
       dial: (box, address, certificate, events) =>
         new Connection({
           scene,
@@ -75,13 +76,13 @@ export class Agents {
     if (box.agent === null || row === undefined) return ["an answer to its join"];
     if (this.#rules.outSince.has(box.key)) return ["the news that it is out"];
     const { view, leaseUntil } = box.agent.orders;
-    const { running, states } = box.jobs.observe();
+    const [{ running }, { states }] = [box.observe(), box.jobs.observe()];
     // A copy of its disk may have overwritten a receipt unnoticed.
     const wasCopied = this.#boxes.some((other) => other !== box && other.key === box.key);
     const readable = Object.entries(states).filter(([thing]) => !wasCopied && !view.refused.includes(thing));
     const has = {
       contact: row.contact === "reachable",
-      "a lasting duty": row.duty === "on-duty" || row.duty === "decommissioned",
+      "a lasting duty": row.duty === "on-duty" || row.duty === "decommissioned" || row.evacuating,
       "a current view": textOf(view) === this.#rules.views.at(box.name, Infinity),
       "a lease": box.now() < leaseUntil,
       "its own receipt": row.report?.stamp.boot === box.boot && row.report.state.running === running.length,

@@ -4,14 +4,25 @@ import type { AgentFrame, Link, MemberFrame } from "@aether/core/agent-protocol/
 import { Agent } from "@aether/node/agent/agent";
 import { isFinal } from "@aether/node/agent/join";
 import { secretHash } from "@aether/node/agent/keys";
-import type { AgentIdentity, AgentPorts, DialEvents, Orders, View } from "@aether/node/agent/ports";
+import type { AgentIdentity, AgentPorts, DialEvents, Ending, Orders, View, Work } from "@aether/node/agent/ports";
 import { addressOf } from "../world/names.ts";
 import type { Stream } from "../world/stream.ts";
 import { Process } from "../world/world.ts";
 import { Jobs } from "./jobs.ts";
 import type { Scene } from "./scene.ts";
 
+/** What one process of the agent gives to its work. */
+export interface WorkHost extends Pick<AgentPorts, "boot" | "clock" | "log"> {
+  /** Makes the change on the box's disk, with that disk's delays and faults. */
+  readonly write: (change: () => unknown) => Promise<void>;
+  readonly onChange: () => void;
+}
+
+export type BoxWork = Required<Pick<AgentPorts, "work" | "topics">>;
+
 export interface BoxPorts {
+  /** In runs with workloads. The jobs then only keep track of the lease. */
+  readonly workOf: ((box: Box, host: WorkHost) => BoxWork) | undefined;
   readonly dial: (box: Box, address: string, certificate: string | null, events: DialEvents) => Link;
   /** Before its jobs get the orders, and after. */
   readonly onOrders: (box: Box, orders: Orders) => void;
@@ -35,6 +46,8 @@ export class Box {
   process: Process | null = null;
   agent: Agent | null = null;
   jobs: Jobs;
+  /** When its agent last started or woke up. */
+  actsSince = 0;
   /** It does not start again: destroyed, refused, revoked or gone. */
   retired = false;
   readonly #scene: Scene;
@@ -42,6 +55,7 @@ export class Box {
   readonly #secret: string;
   readonly #draw: Stream;
   readonly #rate: number;
+  #work: Work | undefined;
   #boots = 0;
   #bootedAt = 0;
 
@@ -62,6 +76,10 @@ export class Box {
 
   readonly now = (): number => (this.#scene.cluster.world.now - this.#bootedAt) * this.#rate;
 
+  observe(): ReturnType<Work["observe"]> {
+    return (this.#work ?? this.jobs).observe();
+  }
+
   tell(what: string): void {
     this.#scene.cluster.world.tell(this.label, what);
   }
@@ -77,6 +95,7 @@ export class Box {
   kill(): void {
     this.process?.die();
     this.process = this.agent = null;
+    this.#work = undefined;
   }
 
   /** The next start is in another boot. */
@@ -137,38 +156,54 @@ export class Box {
   #run(process: Process, identity: AgentIdentity): void {
     const { world } = this.#scene.cluster;
     const tell = (event: string, fields: object): void => this.tell(`${event} ${Object.values(fields).join(" ")}`);
+    const host: WorkHost = {
+      boot: this.boot,
+      clock: { now: this.now, after: (ms, f) => this.#after(ms, process, f) },
+      log: { info: tell, warn: tell },
+      write: (change) => this.#write(process, change),
+      onChange: () => void this.#after(0, process, () => agent.report()),
+    };
+    const { work, topics = new Map() } = this.#p.workOf?.(this, host) ?? {};
+    [this.#work, this.actsSince] = [work, world.now];
+    const onEnd = (ending: Ending): void => {
+      if (work === undefined || work.observe().running.length === 0) this.retire(`ends: ${ending}`);
+      else this.#after(reportMs, process, () => onEnd(ending));
+    };
     const obey = (orders: Orders): void => {
       this.#p.onOrders(this, orders);
       this.jobs.obey(orders);
+      work?.obey(orders);
       this.#p.onObeyed(this);
     };
     const ports: AgentPorts = {
       version: "0.0.0",
       level: agentLevel,
-      boot: this.boot,
-      clock: { now: this.now, after: (ms, f) => this.#after(ms, process, f) },
+      ...host,
       random: () => this.#draw.next(),
       dial: (address, { certificate }, events) => this.#p.dial(this, address, certificate, events),
       isSignedBy: () => false,
       saveIdentity: (newer) => this.#save(process, { identity: newer }),
       saveView: (view) => this.#save(process, { view }),
       telemetry: () => undefined,
-      topics: new Map(),
-      work: { obey, observe: () => this.jobs.observe() },
-      log: { info: tell, warn: tell },
-      onEnd: (ending) => this.retire(`ends: ${ending}`),
+      topics,
+      work: { obey, observe: () => this.observe() },
+      onEnd,
     };
-    const agent = (this.agent = new Agent(ports, identity, this.disk.view));
+    const agent: Agent = (this.agent = new Agent(ports, identity, this.disk.view));
     const report = (): void => {
       world.after(reportMs, process, "report", report);
       agent.report();
     };
-    report();
+    if (work === undefined) report();
     agent.start();
   }
 
+  #save(process: Process, files: Box["disk"]): Promise<void> {
+    return this.#write(process, () => (this.disk = { ...this.disk, ...files }));
+  }
+
   /** A file is replaced whole, some time before the process hears of it. */
-  async #save(process: Process, files: Box["disk"]): Promise<void> {
+  async #write(process: Process, change: () => unknown): Promise<void> {
     const wait = (): Promise<void> =>
       new Promise((resume) => {
         this.#scene.cluster.world.after(this.#draw.around(this.diskFault === "slow" ? 2_000 : 3), process, "write", resume);
@@ -176,7 +211,7 @@ export class Box {
     await wait();
     if (this.diskFault !== null) this.#scene.count(`${this.diskFault}Writes`);
     if (this.diskFault === "full") throw new Error("ENOSPC");
-    this.disk = { ...this.disk, ...files };
+    change();
     await wait();
   }
 }

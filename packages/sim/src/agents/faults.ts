@@ -42,7 +42,7 @@ const kill: Fault = (scene, box, draw) => {
   scene.beforeEnd(draw.chance(0.7) ? draw.between(50, 2_000) : lengthMs(draw), () => box.start());
 };
 
-const reboot: Fault = (scene, box, draw) => {
+export const reboot: Fault = (scene, box, draw) => {
   box.tell("loses power");
   box.powerOff();
   scene.beforeEnd(lengthMs(draw), () => box.start());
@@ -58,6 +58,7 @@ const suspend: Fault = (scene, box, draw) => {
   if (process === null) return;
   box.tell(`is suspended for ${ms.toFixed(0)} ms`);
   process.paused = true;
+  box.actsSince = Math.min(scene.cluster.world.now + ms, scene.cluster.faultsEndAt);
   scene.beforeEnd(ms, () => scene.cluster.world.resume(process));
 };
 

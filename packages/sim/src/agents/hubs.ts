@@ -1,6 +1,7 @@
 /** The product's hub on every running member. Certificates are JSON here, and a key is its own digest. */
 import { agents } from "@aether/core/agent/state";
 import { makeLog } from "@aether/node/process/log";
+import { askMembers } from "@aether/node/sessions/ask-members";
 import { Hub } from "@aether/node/sessions/hub";
 import type { Liveness } from "@aether/node/sessions/liveness";
 import {
@@ -10,6 +11,7 @@ import {
   type Confirmation,
   type Heard,
 } from "@aether/node/sessions/ports";
+import type { Question, Reply } from "@aether/node/sessions/questions";
 import type { Running, SimNode } from "../cluster/node.ts";
 import type { StartParts } from "../cluster/start.ts";
 import { clusterId } from "../world/names.ts";
@@ -36,6 +38,7 @@ export class Hubs {
   constructor(scene: Scene) {
     this.#scene = scene;
     scene.cluster.onRuns = (parts, running, liveness) => this.#serve(parts, running, liveness);
+    scene.cluster.askAgents = (parts, question) => this.#ask(parts, question);
   }
 
   at(node: string): Serving | undefined {
@@ -83,18 +86,33 @@ export class Hubs {
     };
   }
 
-  #tell({ name, process }: SimNode, leader: number, heard: Heard): Promise<Confirmation | null> {
+  async #ask({ node }: StartParts, question: Question): Promise<readonly Reply[]> {
+    const own = this.at(node.name);
+    if (own === undefined) return [];
+    const { voters, learners } = own.store.membership;
+    const through = (member: number) => async (passed: Question) =>
+      (await this.#request(node, member, question.withinMs, ({ hub }) => hub.questions.ask(passed))) ?? [];
+    const others = [...voters, ...learners].filter((member) => member !== node.member);
+    return askMembers(question, (asked) => own.hub.questions.ask(asked), others.map(through));
+  }
+
+  #tell(node: SimNode, leader: number, heard: Heard): Promise<Confirmation | null> {
+    return this.#request(node, leader, tellMs, ({ liveness }) => liveness.confirm(heard));
+  }
+
+  /** From one member to another and back. Null without an answer in time. */
+  #request<T>({ name, process }: SimNode, other: number, ms: number, serve: (at: Serving) => Promise<T>): Promise<T | null> {
     const { cluster } = this.#scene;
     const { world, network } = cluster;
     const chance = cluster.stream("agents/relay");
-    const to = cluster.nodes.find(({ member }) => member === leader)?.name ?? "";
+    const to = cluster.nodes.find(({ member }) => member === other)?.name ?? "";
     const target = this.at(to);
     return new Promise((resolve) => {
       if (target === undefined || process === null) return resolve(null);
-      world.after(tellMs, process, "no confirmation", () => resolve(null));
-      const answer = (confirmation: Confirmation | null): void =>
-        network.pass(to, name, chance, () => world.within(process, "confirmation", () => resolve(confirmation)));
-      const ask = (): void => void target.liveness.confirm(heard).then(answer, (error: unknown) => cluster.failed(error));
+      world.after(ms, process, "no confirmation", () => resolve(null));
+      const answer = (reply: T): void =>
+        network.pass(to, name, chance, () => world.within(process, "confirmation", () => resolve(reply)));
+      const ask = (): void => void serve(target).then(answer, (error: unknown) => cluster.failed(error));
       network.pass(name, to, chance, () => world.within(target.process, "heard", ask));
     });
   }

@@ -35,7 +35,8 @@ export class AgentRules {
   }
 
   committed(events: readonly DomainEvent[], index: number): void {
-    if (events.some(({ type }) => !/^(Setting|JobReported)/.test(type))) this.views.scan(this.#scene.rows, index);
+    if (events.some(({ type }) => !/^(Setting|JobReported|Workload|Auction|Placement|Volume)/.test(type)))
+      this.views.scan(this.#scene.rows, index);
     for (const event of events) if (/^(Agent|Job)/.test(event.type)) this.#event(event, index);
     for (const box of this.#boxes) if (events.some(({ id }) => id === box.name)) this.checkWork(box);
   }
@@ -58,7 +59,7 @@ export class AgentRules {
 
   checkWork(box: Box): void {
     const row = this.#scene.rows.get(agents, box.name)?.row;
-    const { running, mayRunSingletons } = box.jobs;
+    const [{ running }, { mayRunSingletons }] = [box.observe(), box.jobs];
     const others = this.#boxes.filter((other) => other !== box);
     for (const thing of running.filter(isSingleton)) {
       const second = others.find(({ jobs }) => jobs.running.includes(thing));

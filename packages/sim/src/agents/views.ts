@@ -11,8 +11,13 @@ import { jobs } from "@aether/node/sessions/testing/job-noun";
 const refusal = "needs a newer agent";
 const lineOf = (things: object): string => canonicalJson(things).replaceAll(/\n */g, "");
 
+/** Placements and volumes are judged by what comes of them. */
+const isCompared = ([thing]: readonly [string, unknown]): boolean => !/^(placement|volume)\//.test(thing);
+
 export const textOf = ({ things, refused }: View): string =>
-  lineOf({ ...things, ...Object.fromEntries(refused.map((thing) => [thing, refusal])) });
+  lineOf(
+    Object.fromEntries([...Object.entries(things).filter(isCompared), ...refused.map((thing) => [thing, refusal] as const)]),
+  );
 
 export class ExpectedViews {
   readonly #changes = new Map<string, { readonly index: number; readonly text: string }[]>();
@@ -30,7 +35,7 @@ export class ExpectedViews {
       things[`agent/${name}`] = {
         ...own.profile,
         duty: own.duty,
-        carries: ["joining", "on-duty"].includes(own.duty),
+        carries: ["joining", "on-duty"].includes(own.duty) || own.evacuating,
         since: own.since.index,
         boot: own.report?.stamp.boot ?? null,
       };

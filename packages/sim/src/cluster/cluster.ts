@@ -2,6 +2,7 @@
 import type { Command } from "@aether/core/kernel/command";
 import type { Registry } from "@aether/core/kernel/registry";
 import type { Liveness } from "@aether/node/sessions/liveness";
+import type { Question, Reply } from "@aether/node/sessions/questions";
 import { applyConfigChange, decodeConfigChange } from "@aether/raft/core/config-change";
 import {
   type Entry,
@@ -63,6 +64,7 @@ export class Cluster {
   settlingSince = Infinity;
   /** Sees every process of the present build that begins to take part. */
   onRuns: (parts: StartParts, running: Running, liveness: Liveness) => void = () => undefined;
+  askAgents: (asker: StartParts, question: Question) => Promise<readonly Reply[]> = () => Promise.resolve([]);
   /** Sees every member that begins to lead. */
   onLeads: (node: SimNode) => void = () => undefined;
   /** Sees every piece of a snapshot that a node has received and written, and when all of it counts. */

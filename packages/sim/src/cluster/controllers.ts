@@ -41,7 +41,7 @@ export function startControllers(parts: StartParts, running: Running): void {
   node.build.startControllers({
     ...options,
     liveness,
-    askAgents: () => Promise.resolve([]),
+    askAgents: (question) => cluster.askAgents(parts, question),
     registry: node.build.registry,
     timers: clock,
     gateway: running.gateway,

@@ -116,7 +116,7 @@ function buildOfSources(): string {
 async function tryOne(copy: Copy, mutant: Mutant, seeds: readonly number[], isSound: SoundWithoutFault): Promise<Trial> {
   for (let at = 0; at < seeds.length;) {
     copy.put(mutant);
-    const outcome = await runSeeds(copy.program, seeds.slice(at), mutant.mixed, mutant.agents);
+    const outcome = await runSeeds(copy.program, seeds.slice(at), mutant.mixed, mutant.profile);
     copy.takeOut();
     if (outcome.how === "sound") break;
     if (outcome.how === "broken") return { outcome, runs: at };
@@ -131,9 +131,9 @@ type SoundWithoutFault = (copy: Copy, seed: number, mutant: Mutant) => Promise<b
 /** Runs a seed on a copy without a fault, once for all mutants that it may have noticed. */
 function soundWithoutFault(): SoundWithoutFault {
   const known = new Map<string, Promise<Outcome>>();
-  return async (copy, seed, { mixed, agents }) => {
-    const key = `${seed} ${mixed} ${agents}`;
-    const outcome = known.get(key) ?? runSeeds(copy.program, [seed], mixed, agents);
+  return async (copy, seed, { mixed, profile }) => {
+    const key = `${seed} ${mixed} ${profile}`;
+    const outcome = known.get(key) ?? runSeeds(copy.program, [seed], mixed, profile);
     known.set(key, outcome);
     const { how } = await outcome;
     if (how !== "sound") say(`seed ${seed} is broken without a fault as well: it counts for no mutant`);

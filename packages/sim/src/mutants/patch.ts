@@ -13,8 +13,8 @@ export interface Mutant {
   readonly notCaughtBecause: string | null;
   /** It shows only in runs with mixed versions (`versions: mixed`). */
   readonly mixed: boolean;
-  /** It shows only in runs with agents (`profile: agents`). */
-  readonly agents?: boolean;
+  /** It shows only in runs of this profile. */
+  readonly profile?: "agents" | "workloads";
   /** Path from the repository's root. */
   readonly file: string;
   /** Lines as they are, context included, and as the mutant has them. */
@@ -33,7 +33,7 @@ export function parseMutant(name: string, text: string): Mutant {
   const heading = new Map<string, string>();
   for (const line of lines.slice(0, Math.max(start, 0))) {
     const [, key = "", value = ""] = /^([a-z-]+): (.+)$/.exec(line) ?? [];
-    if (!["name", "breaks", "not-caught-because"].includes(key) && line !== "versions: mixed" && line !== "profile: agents")
+    if (!["name", "breaks", "not-caught-because"].includes(key) && !/^(versions: mixed|profile: (agents|workloads))$/.test(line))
       throw wrong(`its heading has the line "${line}"`);
     heading.set(key, value);
   }
@@ -48,7 +48,8 @@ export function parseMutant(name: string, text: string): Mutant {
   const breaks = heading.get("breaks");
   if (heading.get("name") !== name || breaks === undefined) throw wrong("its heading does not give its name and what it breaks");
   const notCaughtBecause = heading.get("not-caught-because") ?? null;
-  const runs = { mixed: heading.has("versions"), ...(heading.has("profile") ? { agents: true } : {}) };
+  const profile = heading.get("profile") as Mutant["profile"];
+  const runs = { mixed: heading.has("versions"), ...(profile && { profile }) };
   return { name, breaks, notCaughtBecause, ...runs, file, before: with_(" -"), after: with_(" +") };
 }
 

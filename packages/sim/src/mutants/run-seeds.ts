@@ -1,8 +1,9 @@
 /** Runs seeds one after the other and tells of each, until one breaks a rule. Started by trial.ts in a copy of the sources. */
+import type { RunOptions } from "../plan.ts";
 import { simulate } from "../simulation.ts";
 import type { FromRuns } from "./trial.ts";
 
-const { seeds, ...options } = JSON.parse(process.argv[2] ?? "") as { seeds: number[]; mixed: boolean; agents: boolean };
+const { seeds, ...options } = JSON.parse(process.argv[2] ?? "") as { seeds: number[] } & Omit<RunOptions, "seed">;
 const tell = (told: FromRuns): Promise<void> =>
   new Promise((resolve, reject) => {
     process.send?.(told, (error: Error | null) => (error === null ? resolve() : reject(error)));

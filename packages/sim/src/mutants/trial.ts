@@ -1,6 +1,7 @@
 /** Runs seeds on a copy of the sources, in a process of its own, until one of them shows that something is wrong. */
 import { fork } from "node:child_process";
 import { dirname, join } from "node:path";
+import type { Mutant } from "./patch.ts";
 
 /** What the process with the runs says. */
 export type FromRuns =
@@ -33,14 +34,23 @@ const noProgram = /\b(SyntaxError|ReferenceError|TypeError|ERR_[A-Z_]+)\b/;
 export const upTo = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1);
 
 /** Runs the seeds in their order, up to the first that is not sound, with the program given. Never rejects. */
-export function runSeeds(program: string, seeds: readonly number[], mixed = false, agents = false): Promise<Outcome> {
+export function runSeeds(
+  program: string,
+  seeds: readonly number[],
+  mixed = false,
+  profile?: Mutant["profile"],
+): Promise<Outcome> {
   return new Promise((resolve) => {
     const env = { ...process.env, NODE_COMPILE_CACHE: join(dirname(program), "compiled") };
-    const child = fork(program, [JSON.stringify({ seeds, mixed, agents })], {
-      stdio: ["ignore", "ignore", "pipe", "ipc"],
-      execArgv: [],
-      env,
-    });
+    const child = fork(
+      program,
+      [JSON.stringify({ seeds, mixed, agents: profile === "agents", workloads: profile === "workloads" })],
+      {
+        stdio: ["ignore", "ignore", "pipe", "ipc"],
+        execArgv: [],
+        env,
+      },
+    );
     let loaded = false;
     let simulated = 0;
     let words = "";

@@ -24,6 +24,7 @@ export interface SoakRecord {
   readonly mixed?: boolean;
   /** All seeds were run with agents. */
   readonly agents?: boolean;
+  readonly workloads?: boolean;
   /** The first seed, and the last that was begun. */
   readonly from: number;
   readonly to: number;

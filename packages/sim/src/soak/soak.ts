@@ -18,6 +18,7 @@ export interface SoakOptions {
   readonly mixed?: boolean;
   /** Only runs with agents. */
   readonly agents?: boolean;
+  readonly workloads?: boolean;
   readonly onBroken?: (simulation: BrokenRun) => void;
 }
 
@@ -31,8 +32,10 @@ const brokenMax = 100;
 /** A run's garbage dies young: with more room for it less is copied. */
 const resourceLimits = { maxYoungGenerationSizeMb: 64 };
 
-export const runOf = (seed: number, { mixed = false, agents = false }: Pick<SoakOptions, "mixed" | "agents">): RunOptions =>
-  agents ? { seed, agents } : { seed, mixed };
+export const runOf = (
+  seed: number,
+  { mixed = false, agents = false, workloads = false }: Pick<SoakOptions, "mixed" | "agents" | "workloads">,
+): RunOptions => (workloads ? { seed, workloads } : agents ? { seed, agents } : { seed, mixed });
 
 export class Soak {
   readonly #options: SoakOptions;
@@ -76,6 +79,7 @@ export class Soak {
       ...facts,
       ...(this.#options.mixed === true ? { mixed: true } : {}),
       ...(this.#options.agents === true ? { agents: true } : {}),
+      ...(this.#options.workloads === true ? { workloads: true } : {}),
       from: this.#options.from,
       to: this.#next - 1,
       runs: this.#runs,

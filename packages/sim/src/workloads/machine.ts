@@ -1,0 +1,75 @@
+/** What a box has for workloads: records and volumes on its disk, programs, and the product's supervisor in each process of its agent. */
+import { bidTopic, windowMs, type Announcement, type BidAnswer } from "@aether/core/bid/protocol";
+import { answerOf } from "@aether/core/bid/score";
+import { reservedIn } from "@aether/node/agent/bid/offer";
+import type { Task } from "@aether/node/agent/runtime/runtime";
+import { emptyView } from "@aether/node/agent/view";
+import type { TaskRecord, WorkPorts } from "@aether/node/agent/work/ports";
+import { Supervisor } from "@aether/node/agent/work/supervisor";
+import { volumeIdsOf } from "@aether/node/agent/work/view";
+import type { Box, BoxWork, WorkHost } from "../agents/box.ts";
+import type { Scene } from "../agents/scene.ts";
+import { Programs } from "./programs.ts";
+import { hasProgram, offerOf } from "./specs.ts";
+
+export class Machine {
+  readonly box: Box;
+  readonly programs: Programs;
+  readonly records = new Map<string, TaskRecord>();
+  readonly volumes = new Set<string>();
+  readonly #scene: Scene;
+  #lease = { boot: "", until: 0 };
+
+  constructor(scene: Scene, box: Box) {
+    [this.#scene, this.box, this.programs] = [scene, box, new Programs(scene, box)];
+  }
+
+  supervise(host: WorkHost, beforeStart: (task: Task) => void): BoxWork {
+    const { boot, write } = host;
+    const runtime = this.programs.runtimeFor(host, beforeStart);
+    const ports: WorkPorts = {
+      ...host,
+      store: {
+        save: (record) => write(() => this.records.set(record.id, record)),
+        delete: (id) => write(() => this.records.delete(id)),
+        saveLease: (until) => void (this.#lease = { boot, until }),
+      },
+      resources: {
+        acquire: async (id, assignment) => {
+          for (const volume of volumeIdsOf(assignment)) await write(() => this.volumes.add(volume));
+          return { ...assignment, id, folder: id, host: "192.0.2.1", ports: {}, artifacts: {}, volumes: {} };
+        },
+        renew: async (task) => task,
+        inputsOf: async () => ({ environment: {}, files: [], userData: undefined }),
+        release: async () => undefined,
+        deleteVolume: (id) => write(() => this.volumes.delete(id)),
+      },
+      runtimeOf: async () => runtime,
+      checkHealth: ({ id }) => new Promise((pass) => this.programs.latest.get(id)?.hangs === false && pass()),
+    };
+    if (this.programs.running.length > 0) this.#scene.count("adoptions");
+    const stored = { records: [...this.records.values()], leaseUntil: this.#lease.boot === boot ? this.#lease.until : 0 };
+    return {
+      work: new Supervisor(ports, stored),
+      topics: new Map([[bidTopic, (body) => this.#bid(host, body as Announcement)]]),
+    };
+  }
+
+  #bid({ clock }: WorkHost, announcement: Announcement): Promise<BidAnswer> {
+    const [{ name, disk }, { cluster, hasFaults }] = [this.box, this.#scene];
+    const lacks = announcement.requests.flatMap(({ needs }) => needs).filter((need) => !this.#meets(need));
+    const node = { offer: offerOf(name), reserved: reservedIn(disk.view ?? emptyView), limits: {} };
+    const answer = answerOf(announcement, node, Object.fromEntries(lacks.map((need) => [need, "it is not there"])));
+    const [draw, odds] = [cluster.stream("workloads/bids"), hasFaults ? (cluster.plan.workloads?.bidFaults ?? 0) : 0];
+    const fate = draw.chance(2 * odds) ? draw.pick(["late", "lost"]) : "prompt";
+    this.#scene.count(`bids.${fate}`);
+    return new Promise((resolve) => {
+      if (fate !== "lost") clock.after(fate === "late" ? draw.between(0.7, 4) * windowMs : 1, () => resolve(answer));
+    });
+  }
+
+  #meets(need: string): boolean {
+    const [kind, name, volume = ""] = need.split(":");
+    return kind === "volume" ? this.volumes.has(volume) : hasProgram(this.box.name, name);
+  }
+}

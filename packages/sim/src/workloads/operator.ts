@@ -1,0 +1,54 @@
+/** Declares, changes, moves and removes workloads until the faults end. */
+import { ShutDownAgent } from "@aether/core/agent/commands";
+import { agents } from "@aether/core/agent/state";
+import type { Command } from "@aether/core/kernel/command";
+import { MovePlacement } from "@aether/core/placement/commands";
+import { SetPool } from "@aether/core/pool/commands";
+import { defaultPool } from "@aether/core/pool/state";
+import { SetTenant } from "@aether/core/tenant/commands";
+import { GiB } from "@aether/core/workload-spec/testing/specs";
+import { DeclareWorkload, RemoveWorkload, RestartWorkload, StartWorkload, StopWorkload } from "@aether/core/workload/commands";
+import type { Scene } from "../agents/scene.ts";
+import { insist } from "../cluster/newcomers.ts";
+import type { WorkloadsPlan } from "../plan-workloads.ts";
+import { placed, wanted } from "./rows.ts";
+import { drawSpec, tenant, workloadNames } from "./specs.ts";
+
+export const purge = (workload: string): Command => RemoveWorkload.of(workload, { purge: true, volumes: true });
+export const giveUp = (node: string): Command => ShutDownAgent.of(node, { force: true, reason: "simulated" });
+
+export function operate(scene: Scene, { ordersPerS, preemption, biddersMax }: WorkloadsPlan): void {
+  const { cluster } = scene;
+  const draw = cluster.stream("workloads/operator");
+  const share = draw.between(0.3, 0.9);
+  const names = workloadNames.filter((name) => name === "db" || draw.chance(share));
+  const declare = (name: string): Command => DeclareWorkload.of(name, { spec: drawSpec(name, draw) });
+  const setQuota = (): Command =>
+    SetTenant.of(tenant, {
+      tenant: { quota: { memoryBytes: (2 + draw.below(4)) * GiB, instances: 2 + draw.below(4) }, vlan: null },
+    });
+  const move = (workload: string) => placed(scene.rows, { workload, ...wanted }).map(({ id }) => MovePlacement.of(id, {}));
+  const orders: readonly ((name: string) => Command | readonly Command[])[] = [
+    declare,
+    declare,
+    // These meet in one batch.
+    (name) => [name, draw.pick(names), draw.pick(names)].map(declare),
+    move,
+    setQuota,
+    (name) => RestartWorkload.of(name, {}),
+    (name) => StartWorkload.of(name, {}),
+    (name) => draw.pick([StopWorkload.of(name, {}), RemoveWorkload.of(name, {}), purge(name)]),
+  ];
+  const send = (commands: Command | readonly Command[]): void => [commands].flat().forEach((command) => cluster.order(command));
+  insist(cluster, SetPool.of("default", { pool: { ...defaultPool, preemption, biddersMax } }));
+  insist(cluster, setQuota(), () => scene.beforeEnd(draw.between(0, 8_000), () => send(names.map(declare))));
+  scene.repeat("workload orders", ordersPerS, () => send(draw.pick(orders)(draw.pick(names))));
+  scene.repeat("giving up", 0.04, () =>
+    send(
+      scene.rows
+        .by(agents, "contact", "lost")
+        .slice(0, 1)
+        .map(({ id }) => giveUp(id)),
+    ),
+  );
+}

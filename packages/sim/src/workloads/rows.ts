@@ -1,0 +1,51 @@
+/** What the checks read: scans of the committed rows, without the scheduler's indexes, sums and predicates. */
+import { agents } from "@aether/core/agent/state";
+import type { World } from "@aether/core/kernel/world";
+import { placements, type PlacementRow } from "@aether/core/placement/state";
+import { tenants } from "@aether/core/tenant/state";
+import type { WorkloadSpec } from "@aether/core/workload-spec/spec";
+
+export type Placed = PlacementRow & { readonly id: string };
+
+/** Those with these values, oldest first. */
+export function placed(rows: World, like: Partial<PlacementRow>): readonly Placed[] {
+  const keys = Object.keys(like) as (keyof PlacementRow)[];
+  return [...rows.all(placements)]
+    .flatMap(({ id, row }) => (keys.every((key) => row[key] === like[key]) ? { ...row, id } : []))
+    .toSorted((a, b) => a.placed.index - b.placed.index);
+}
+
+export const wanted = { ended: null, stop: null } as const;
+export const idsOf = (all: readonly { readonly id: string }[]): string => all.map(({ id }) => id).join();
+export const memoryOf = (all: readonly Pick<Placed, "reservation">[]): number =>
+  all.reduce((sum, { reservation }) => sum + reservation.memoryBytes, 0);
+export const slotsOf = ({ replicas }: WorkloadSpec): readonly string[] =>
+  Array.from({ length: replicas }, (_, slot) => String(slot));
+export const mayOverlap = ({ type, template }: WorkloadSpec): boolean =>
+  type !== "daemon" && !template.singleton && template.volumes.length === 0;
+
+export function takesWork(rows: World, node: string): boolean {
+  const row = rows.get(agents, node)?.row;
+  return row?.duty === "on-duty" && row.contact === "reachable" && !row.revoked;
+}
+
+/** By the last word of a node that is not known to be away. */
+export function serves(rows: World, { node, incarnation, report, run }: Placed): boolean {
+  const row = rows.get(agents, node)?.row;
+  if (row?.incarnation !== incarnation || row.contact === "lost" || row.revoked || row.left) return false;
+  return report?.state.phase === "running" && report.state.run === run && ["healthy", "unchecked"].includes(report.state.health);
+}
+
+/** How many instances of the spec have had a node, and do not serve. */
+export const downOf = (rows: World, workload: string, slots: readonly string[]): number =>
+  slots
+    .map((slot) => placed(rows, { workload, slot }))
+    .filter((all) => all.length > 0 && !all.some((one) => one.ended === null && one.stop === null && serves(rows, one))).length;
+
+/** With so many more instances of the spec. */
+export function isWithinQuota(rows: World, { tenant, template }: WorkloadSpec, more: number): boolean {
+  if (tenant === undefined) return true;
+  const { memoryBytes = Infinity, instances = Infinity } = rows.get(tenants, tenant)?.row.quota ?? {};
+  const held = placed(rows, { tenant, ...wanted });
+  return held.length + more <= instances && memoryOf(held) + more * template.resources.memoryBytes <= memoryBytes;
+}
