@@ -12,8 +12,9 @@ import { bundledPackages, thirdPartyNotices } from "./package/notices.ts";
 const root = resolve(import.meta.dirname, "..");
 const at = (path: string): string => join(root, path);
 
-/** The command finds the daemon beside itself. */
-const daemonCopy = "packages/cli/dist/aetherd.js";
+/** The command finds the daemon beside itself, and the daemon its smaller build for agents. */
+const daemons = ["aetherd", "aetherd-agent"];
+const copyOf = (daemon: string): string => at(`packages/cli/dist/${daemon}.js`);
 
 /** Native modules, and those that ws looks for but does not need: found in node_modules at run time. */
 const external = ["classic-level", "msgpackr-extract", "node-pty", "bufferutil", "utf-8-validate"];
@@ -49,11 +50,11 @@ const shared: BuildOptions = {
   banner: { js: 'import { createRequire as requireFrom } from "node:module"; const require = requireFrom(import.meta.url);' },
 };
 
-async function bundle(name: string, folder: string, options: BuildOptions): Promise<Metafile> {
+async function bundle(names: readonly string[], folder: string, options: BuildOptions): Promise<Metafile> {
   const made = await build({
     ...shared,
     ...options,
-    entryPoints: [at(`${folder}/src/${name}.ts`)],
+    entryPoints: names.map((name) => at(`${folder}/src/${name}.ts`)),
     outdir: at(`${folder}/dist`),
     write: false,
   });
@@ -61,9 +62,11 @@ async function bundle(name: string, folder: string, options: BuildOptions): Prom
   const { metafile } = made;
   if (metafile === undefined) throw new Error("esbuild was asked for a metafile");
   const outputs = Object.keys(metafile.outputs);
-  removeOld(at(`${folder}/dist`), new Set([...outputs.map((output) => at(output)), at(daemonCopy)]));
+  removeOld(at(`${folder}/dist`), new Set([...outputs.map((output) => at(output)), ...daemons.map(copyOf)]));
   const bytes = Object.values(metafile.outputs).reduce((sum, output) => sum + output.bytes, 0);
-  console.error(`${relative(root, at(`${folder}/dist/${name}.js`))}: ${outputs.length} files, ${Math.round(bytes / 1024)} KiB`);
+  console.error(
+    `${relative(root, at(`${folder}/dist/${names[0]}.js`))}: ${outputs.length} files, ${Math.round(bytes / 1024)} KiB`,
+  );
   return metafile;
 }
 
@@ -89,10 +92,10 @@ function removeOld(dist: string, made: ReadonlySet<string>): void {
 }
 
 const metafiles = [
-  await bundle("aether", "packages/cli", { splitting: true, chunkNames: "parts/[name]-[hash]" }),
-  await bundle("aetherd", "packages/node", { plugins: [requireHttp] }),
+  await bundle(["aether"], "packages/cli", { splitting: true, chunkNames: "parts/[name]-[hash]" }),
+  await bundle(["aetherd", "daemon/aetherd-agent"], "packages/node", { entryNames: "[name]", plugins: [requireHttp] }),
 ];
-replaceOld(at(daemonCopy), readFileSync(at("packages/node/dist/aetherd.js")));
+for (const daemon of daemons) replaceOld(copyOf(daemon), readFileSync(at(`packages/node/dist/${daemon}.js`)));
 replaceOld(at("packages/cli/LICENSE"), readFileSync(at("LICENSE")));
 const intro =
   "Aether is under the Apache License 2.0 (see LICENSE). It is delivered with parts of these packages, under their own licences:";

@@ -105,6 +105,7 @@ describe("source files", () => {
         /^packages\/core\/src\/[a-z-]+\/testing\/samples\.ts$/.test(file) ||
         file === "packages/cli/src/aether.ts" ||
         file === "packages/node/src/aetherd.ts" ||
+        file === "packages/node/src/daemon/aetherd-agent.ts" ||
         /^packages\/cli\/src\/testing\/(fake-cloud|hosts-lab|hosts-guest|container-guest)\.ts$/.test(file) ||
         /^packages\/sim\/src\/(sim|soak|mutants\/(mutants|run-seeds)|chaos\/chaos)\.ts$/.test(file),
     );

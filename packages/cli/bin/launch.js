@@ -100,4 +100,5 @@ function endWithStarter() {
   pipe.on("error", end);
   pipe.resume();
   pipe.unref();
+  Object.assign(globalThis, { hasLifeline: true });
 }

@@ -1,4 +1,5 @@
 /** `aetherd`: the daemon of a node. Everything it needs comes in one file or one environment variable. */
+import { becomeAgentProgram } from "./process/agent-program.ts";
 
 /** The oldest node that runs this, as in packages/cli/bin/launch.js, which bin/aetherd.js hands over with. */
 const oldest = [22, 19] as const;
@@ -11,5 +12,8 @@ if (major < oldest[0] || (major === oldest[0] && minor < oldest[1])) {
 
 // An agent loads nothing of a member.
 const args = process.argv.slice(2);
-if (args[0] === "agent") process.exit(await (await import("./daemon/agent-main.ts")).agentMain(args.slice(1), process.env));
+if (args[0] === "agent") {
+  becomeAgentProgram(import.meta.filename, args);
+  process.exit(await (await import("./daemon/agent-main.ts")).agentMain(args.slice(1), process.env));
+}
 await (await import("./daemon/main.ts")).main(args, process.env);

@@ -1,5 +1,6 @@
 /** What a machine needs in order to run aetherd: node itself, the daemon's bundle, and the modules that are compiled for this platform. */
 import { readFileSync } from "node:fs";
+import { agentProgramBeside, agentProgramName } from "@aether/node/process/agent-program";
 import { identifyRelease } from "@aether/node/release/identify";
 import { moduleFiles, type Platform } from "@aether/node/release/modules";
 import type { ArchiveFile } from "./tarball.ts";
@@ -19,6 +20,7 @@ export interface BundleParts extends Platform {
 export const bundleFiles = (p: BundleParts): readonly ArchiveFile[] => [
   { name: "aether/bin/node", from: p.node, executable: true },
   { name: "aether/aetherd.js", from: p.daemon, executable: false },
+  ...[agentProgramBeside(p.daemon) ?? []].flat().map((from) => ({ name: `aether/${agentProgramName}`, from, executable: false })),
   { name: "aether/package.json", from: Buffer.from('{ "type": "module" }\n'), executable: false },
   { name: "aether/release.json", from: Buffer.from(`${JSON.stringify(releaseOf(p))}\n`), executable: false },
   ...moduleFiles(p.root, p).map((file) => ({ ...file, name: `aether/${file.name}` })),
