@@ -30,7 +30,7 @@ describe.skipIf(obstacle !== null)(
 sh machine.sh alpha run 'cat >/opt/node; chmod +x /opt/node' <${quoted(process.execPath)}`);
       await on(`printf '[cluster]\\nname = "lab"\\nsize = 1\\n[cloud]\\nprovider = "local"\\n' >/root/c.toml
 aether cluster bootstrap --config /root/c.toml`);
-      made = JSON.parse(await on("aether agent token create --uses 3 -o json")) as typeof made;
+      made = JSON.parse(await on("aether agent token create --uses 4 -o json")) as typeof made;
     }, 600_000);
     afterAll(() => lab.close());
 
@@ -48,6 +48,27 @@ systemctl enable --now aether-agent`);
       const flag = `--data-dir ${quoted(`/srv/it's "100%n" \${HOME}`)}`;
       expect(await on(`${made.command} ${flag}`)).toMatch(/runs as aether-agent-\w{8}\.service/);
       expect(await on(`aether agent leave ${flag} >&2; find /srv -mindepth 1; find /etc/systemd -name 'aether*'`)).toBe("");
+    });
+
+    it("a workload runs as nobody, outlives a restart of the unit, and ends with a leave", async () => {
+      const file = `command = "cat key >data/copy; id -un; cat $AETHER_VOLUME_DATA/copy; setsid sleep 600 & wait"
+constraints = { nodes = ["worker"] }
+health = { command = "test -O data/copy" }
+files = [{ path = "key", content = "\${secrets:key}\\n" }]
+volumes = [{ name = "data", path = "data", size = "1MiB" }]`;
+      const processes = () => on("find /proc -maxdepth 1 -user nobody -exec grep -ls 600 {}/cmdline ';' || true");
+      await on(`${made.command} --name worker; echo hidden >/root/key; install -D /root/key /var/lib/aether-agent/secrets/key
+printf %s ${quoted(file)} >/root/w.toml; aether run /root/w.toml`);
+      const before = await processes();
+      expect(before.trim().split("\n")).toHaveLength(2);
+      await on("systemctl restart aether-agent");
+      await until({ state: "connected", workloads: 1 });
+      expect(await on("aether logs w; aether exec w -- id -un")).toBe("nobody\nhidden\nnobody\n");
+      expect(await processes()).toBe(before);
+      expect(await on("cat /proc/$(systemctl show -P MainPID aether-agent)/cmdline")).toContain("/aetherd-agent.js");
+      await on("aether agent leave");
+      expect(await processes()).toBe("");
+      expect(await on("find /run /sys/fs/cgroup/system.slice -maxdepth 1 -name 'aether-*'")).toBe("");
     });
 
     it("the agent comes back after kill -9 and after a power cut", async () => {

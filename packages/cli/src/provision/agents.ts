@@ -85,7 +85,8 @@ export async function absentAgents(w: AgentWork, names: readonly string[]): Prom
 /** Drains them and shuts them down; resolves when they have left. One that is lost cannot drain, and is forced. */
 export async function retireAgents(w: AgentWork, names: readonly string[], reason: string): Promise<void> {
   if (names.length === 0) return;
-  const hint = "run this again, or skip the drain: aether node shutdown NODE --force --reason TEXT";
+  const hint =
+    "`aether workload list` shows what waits for a node; run this again, or skip the drain: aether node shutdown NODE --force --reason TEXT";
   await untilNone(w, "the agents have left", hint, async () => {
     const rows = await readAgents(w);
     const present = names.flatMap((name) => rows.get(name) ?? []);

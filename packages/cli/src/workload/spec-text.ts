@@ -37,6 +37,7 @@ export function specFacts({ type, schedule, tenant, labels, priority, spread, co
     image: fileText(template.image),
     artifact: fileText(template.artifact),
     command: template.command.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quoted(word))).join(" "),
+    user: template.user,
     resources: resourcesText(template.resources),
     placing: placing.flat().join(", "),
     tenant,

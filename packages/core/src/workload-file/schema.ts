@@ -42,6 +42,7 @@ export const runKeys = {
     "A service keeps running, a daemon runs on every matching node, and a job runs to its end.",
   ),
   command: key(is.command, '["node", "server.js"]', "the artifact, or the image's own", "One text is run by `/bin/sh -c`."),
+  user: key(is.user, '"www-data"', "the node's default, or the image's own", "The user of a process or container."),
   artifact: key(is.location, '"./app.jar"', "none", "A file that a process finds in its working folder."),
   image: key(is.location, '"./web.tar"', "none", "A container's OCI archive or registry tag, or a machine's disk image."),
   cpu: key(is.cores, "2", "`0.5`; 1 for a vm", "Cores for each instance: reserved, and its limit."),

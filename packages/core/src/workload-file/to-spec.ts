@@ -91,6 +91,7 @@ function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Templat
     },
     stop: { signal: stop.signal ?? "SIGTERM", graceMs: stop.grace ?? (singleton ? 8_000 : usual.stopMs) },
     singleton,
+    ...(file.user !== undefined && { user: file.user }),
     ...((kind === "vm" || machineKeyIn(file) !== undefined) && { vm: machineOf(file, pinned) }),
   };
 }

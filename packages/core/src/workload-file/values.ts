@@ -5,7 +5,7 @@ import { GroupName, Labels } from "../agent-token/profile.ts";
 import { durationGrammar, durationText, parseDuration } from "../config/backup-settings.ts";
 import { between, listOf, matching, text } from "../kernel/fields.ts";
 import { parseBytes, parseCpuMillis } from "../text/parse-amount.ts";
-import { Name } from "../workload-spec/spec.ts";
+import { Name, User } from "../workload-spec/spec.ts";
 
 export interface Value<A> {
   readonly schema: Schema.Codec<A, unknown>;
@@ -27,6 +27,7 @@ export const names = (item: Schema.Codec<string>, max: number) => value(listOf(i
 export const truth = value(Schema.Boolean, "true or false");
 export const name = value(Name, "1 to 40 lower-case letters, digits and inner hyphens, a letter first");
 export const isName = Schema.is(Name);
+export const user = value(User, "a text: USER or USER:GROUP, by name or number");
 export const group = value(GroupName, "1 to 63 letters, digits and inner . _ -");
 export const labels = value(Labels, "a table of at most 64 texts, with lower-case keys");
 export const location = value(matching(/^\P{Cc}{1,1024}$/u, "one line"), "one line of text");

@@ -2,11 +2,12 @@
 import type { Template } from "./spec.ts";
 
 export function needsOf(template: Template, tenant: string | undefined): readonly string[] {
-  const { kind, vm, ports, volumes, mounts } = template;
+  const { kind, user, vm, ports, volumes, mounts } = template;
   return [
     ...new Set([
       vm?.engine ?? kind,
       ...programsOf(template).map((program) => `program:${program}`),
+      ...(kind === "process" && user !== undefined ? [`user:${user}`] : []),
       ...ports.flatMap(({ host, protocol }) => (host === undefined ? [] : [`port:${portKey(host, protocol)}`])),
       ...volumes.map(({ driver }) => `driver:${driver}`),
       ...mounts.map(({ source }) => `folder:${source}`),

@@ -40,7 +40,7 @@ function* typeFaults({ type, schedule, template }: WorkloadSpec): Faults {
   }
 }
 
-function* kindFaults({ kind, command, artifact, image, mounts, vm }: Template): Faults {
+function* kindFaults({ kind, command, user, artifact, image, mounts, vm }: Template): Faults {
   if (kind === "process") {
     if (command.length === 0 && artifact === undefined)
       yield fault(["command"], "a process needs a command or an artifact", 'for example: command = ["sleep", "60"]');
@@ -53,6 +53,7 @@ function* kindFaults({ kind, command, artifact, image, mounts, vm }: Template): 
   }
   if (command[0] === "") yield fault(["command"], "the command's first word is empty", "name a program");
   if (kind !== "vm" && vm !== undefined) yield fault(["vm"], `a ${kind} has no settings of a machine`, 'write kind = "vm"');
+  if (kind === "vm" && user !== undefined) yield fault(["user"], "a vm has no user", "add users in its cloud-init data");
   if (kind === "vm" && vm === undefined) yield fault(["vm"], "a vm needs an engine", "name qemu or firecracker");
   if (image !== undefined && "reference" in image) {
     if (kind === "vm") yield fault(["image"], "a vm's image cannot come from a registry", "upload it as an artifact");

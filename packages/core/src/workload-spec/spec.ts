@@ -21,6 +21,11 @@ export const WorkloadType = Schema.Literals(["service", "daemon", "job"]);
 export const Bytes = between(0, 2 ** 50);
 export const VolumeDriver = Schema.Literals(["folder", "zfs", "lvm"]);
 
+export const User = matching(
+  /^(?:[A-Za-z_][\w.-]{0,31}|\d{1,9})(?::(?:[A-Za-z_][\w.-]{0,31}|\d{1,9}))?$/,
+  "USER or USER:GROUP, by name or number",
+);
+
 const Words = listOf(text(16_384), 256);
 const Path = text(1_024);
 const PortNumber = between(1, 65_535);
@@ -76,6 +81,8 @@ export const Template = Schema.Struct({
   kind: Kind,
   /** Empty: the image's own, or the artifact itself. */
   command: Words,
+  /** Absent: the node's default for a process, and the image's for a container. */
+  user: optional(User),
   /** A process finds it in its working folder. */
   artifact: optional(ArtifactFile),
   /** An artifact (OCI archive, disk image), or "host/repository@sha256:…". */

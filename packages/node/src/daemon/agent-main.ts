@@ -33,6 +33,9 @@ Environment:
   AETHER_WORKLOAD_HOST
                       the IP address at which workloads answer; default: the
                       one by which this box reaches the members
+  AETHER_WORKLOAD_USER
+                      the user of processes that name none; default: the
+                      agent's own. Aether's systemd units set it to nobody
 
 Exit codes:
     0   stopped on request, or the node has left

@@ -1,5 +1,6 @@
 /** The part of [Service] that all units of agents share. */
 export const agentServiceSettings = `UMask=0077
+Environment=AETHER_WORKLOAD_USER=nobody
 # Workloads outlive the agent, and inherit what is set here. Sandboxing would break podman, QEMU and volumes.
 Delegate=yes
 KillMode=process

@@ -8,7 +8,7 @@ import type { View } from "../ports.ts";
 import { pidsIn } from "../runtime/cgroups.ts";
 import { volumeFolder } from "../runtime/disks/folder.ts";
 import type { Launcher } from "../runtime/launcher.ts";
-import { workFolderOf } from "../runtime/process.ts";
+import { workFolderOf } from "../runtime/work-folder.ts";
 import { processOf } from "../runtime/processes.ts";
 import type { Task } from "../runtime/runtime.ts";
 import { parseStat } from "../telemetry/proc.ts";

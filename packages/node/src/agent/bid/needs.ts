@@ -4,6 +4,7 @@ import { portKey } from "@aether/core/workload-spec/needs";
 import type { AgentClock } from "../ports.ts";
 import { lackOfPort } from "../resources/addresses.ts";
 import type { ReadSecret } from "../resources/secrets.ts";
+import { lackOfUser } from "../runtime/account.ts";
 import type { Runtimes } from "../runtime/list.ts";
 import { lackOfProgram } from "../runtime/process.ts";
 import type { Task } from "../runtime/runtime.ts";
@@ -19,10 +20,10 @@ interface Answer {
   asking: Promise<Lack> | undefined;
 }
 
-/** For runtimes and drivers. All else is looked at for each bid. */
+/** For runtimes, drivers and users. All else is looked at for each bid. */
 const freshMs = { met: 300_000, lacking: 5_000 };
 const answersMax = 2_000;
-const isSlow = (need: string): boolean => /^(?:driver:|[^:]*$)/.test(need);
+const isSlow = (need: string): boolean => /^(?:driver:|user:|[^:]*$)/.test(need);
 
 export class Needs {
   readonly #clock: AgentClock;
@@ -78,6 +79,8 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
   switch (kind) {
     case "program":
       return lackOfProgram(what);
+    case "user":
+      return lackOfUser(what);
     case "driver":
       return (await runtimes.driver(what)).probe();
     case "volume":

@@ -1,3 +1,4 @@
+import { volumePathOf } from "../runtime/account.ts";
 import type { Inputs, Task } from "../runtime/runtime.ts";
 
 const variable = (name: string): string => name.toUpperCase().replaceAll("-", "_");
@@ -8,7 +9,7 @@ export function ownVariables(task: Task, node: string): Inputs["environment"] {
   const ports = template.ports.map(({ name, to }) => [`AETHER_PORT_${variable(name)}`, String(to ?? task.ports[name])] as const);
   const volumes = template.volumes.map(
     ({ name, path }) =>
-      [`AETHER_VOLUME_${variable(name)}`, (template.kind === "process" && task.volumes[name]?.path) || path] as const,
+      [`AETHER_VOLUME_${variable(name)}`, template.kind === "process" ? volumePathOf(task, name) : path] as const,
   );
   return {
     AETHER_WORKLOAD: workload,

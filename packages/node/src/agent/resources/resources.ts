@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Assignment } from "@aether/core/placement/assignment";
 import { volumeId } from "@aether/core/volume/order";
 import { artifactsOf } from "@aether/core/workload-spec/artifacts";
+import { accountOf } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
 import type { Disk, Inputs, Task } from "../runtime/runtime.ts";
 import { PortClaims } from "./addresses.ts";
@@ -35,11 +36,12 @@ export class Resources {
     // A bid does not wait for a slow probe.
     const lack = await this.#s.lackOf(runtimeNameOf(assignment));
     if (lack !== null) throw new Error(lack);
+    const account = template.kind === "process" ? await accountOf(template.user) : undefined;
     const artifacts: Record<string, string> = {};
     for (const { digest } of artifactsOf(template)) artifacts[digest] = await this.#s.fetchArtifact(digest, signal);
     const volumes = await this.#attach(assignment);
     const [host, ports] = [await this.#s.address(), await this.ports.assign(id, template)];
-    return { ...assignment, ...this.#s.store.placeOf(id), host, ports, artifacts, volumes };
+    return { ...assignment, ...this.#s.store.placeOf(id), host, ports, artifacts, volumes, ...(account && { account }) };
   }
 
   async renew(task: Task): Promise<Task> {
@@ -57,8 +59,9 @@ export class Resources {
     for (const [at, { path, content, mode }] of task.template.files.entries()) {
       const source = join(content.includes("${secrets:") ? this.#s.runtimes.launcher.runFolder(task) : task.folder, `file-${at}`);
       await rm(source, { force: true });
-      await writeFile(source, this.#filled(task, content));
-      await chmod(source, mode);
+      await writeFile(source, this.#filled(task, content), { mode: 0o600 });
+      // All users can pass through the run folder of such a task.
+      await chmod(source, task.account ? mode & 0o700 : mode);
       files.push({ path, source, mode });
     }
     this.#environments.delete(task.id);

@@ -58,7 +58,7 @@ export class TaskStore {
       if (name !== recordName && !name.startsWith(logName)) await removeTree(join(this.path, id, name));
   }
 
-  delete = (id: string): Promise<void> => rm(join(this.path, id), { recursive: true, force: true });
+  delete = (id: string): Promise<void> => this.trim(id).then(() => rm(join(this.path, id), { recursive: true, force: true }));
 
   /** If this fails, the next process only stops its singletons until it has a lease of its own. */
   saveLease(until: number): void {

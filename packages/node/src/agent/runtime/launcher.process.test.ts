@@ -75,11 +75,11 @@ it("the log is bounded, and ends with the last line", async () => {
   expect(logs.map(textIn).join("").slice(-5)).toBe("last\n");
 });
 
-it("a program without cgroups outlives a killed agent, holds none of its descriptors, and can be stopped", async () => {
+it("a program without cgroups outlives a killed agent, holds none of its descriptors, and is stopped with its daemon", async () => {
   for (const folder of [dataDirOf(task), file(".."), task.folder]) chmodSync(folder, 0o777);
   const agent = `const { Launcher } = await import(${JSON.stringify(join(import.meta.dirname, "launcher.ts"))});
     if (process.getuid() === 0) process.setuid(65534);
-    await new Launcher("/").start(...${JSON.stringify([task, programOf("sleep 60 & echo $!; wait")])});
+    await new Launcher("/").start(...${JSON.stringify([task, programOf("setsid sh -c 'echo $$; exec sleep 60' & wait")])});
     process.kill(process.pid, "SIGKILL");`;
   const lock = openSync(file("lock"), "w");
   const { signal } = spawnSync(process.execPath, ["-e", agent], {

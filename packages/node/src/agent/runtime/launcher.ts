@@ -1,6 +1,6 @@
 /** Runs one program of the host for a task, under a shim that outlives the agent. All state is in the task's folder. */
 import { spawn, type ChildProcessByStdio, type StdioOptions } from "node:child_process";
-import { hash } from "node:crypto";
+import { hash, randomUUID } from "node:crypto";
 import { existsSync, lstatSync, mkdirSync, renameSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { constants } from "node:os";
@@ -44,7 +44,10 @@ export class Launcher {
     // The shim overwrites this, which works on a full disk too.
     writeFileSync(join(folder, "exit.new"), "\n");
     const confinement = confine(this.#dataDir, id, program.limits);
-    const args = ["-c", shimScript, `aether-shim ${id}`, confinement.cgroups[0] ?? "", confinement.shimCgroup];
+    // Without a cgroup, a variable finds the children that have left the process group. podman has no limits, and helpers that must stay.
+    const mark = confinement.cgroups.length === 0 && program.limits !== null ? randomUUID() : "";
+    const environment = { ...program.environment, ...(mark !== "" && { AETHER_MARK: mark }) };
+    const args = ["-c", shimScript, `aether-shim ${id}`, confinement.cgroups[0] ?? "", confinement.shimCgroup, mark];
     const env = { PATH: `${systemPath}:${process.env["PATH"] ?? "/bin"}` };
     const stdio: StdioOptions = ["pipe", "ignore", "pipe", ...maskedDescriptors()];
     const child = spawn("/bin/sh", args, { cwd: folder, env, detached: true, stdio }) as ChildProcessByStdio<
@@ -64,7 +67,7 @@ export class Launcher {
       const launch: Launch = { ...confinement, boot: bootId(), shim: shim && { pid: shim.pid, start: shim.start } };
       writeFileSync(join(folder, "launch.new"), JSON.stringify(launch));
       renameSync(join(folder, "launch.new"), join(folder, "launch.json"));
-      child.stdin.end(startScript(program, folder, confinement.cgroups));
+      child.stdin.end(startScript({ ...program, environment }, folder, confinement.cgroups));
       if ((await answer) !== "started") throw new Error(`cannot start ${program.command[0]}: ${await answer}`);
     } finally {
       child.stdin.destroy();
@@ -170,7 +173,7 @@ async function sweep({ folder }: Place, { cgroups, shim }: Launch): Promise<Exit
   return { code, signal, oom: code !== 0 && cgroups.some(sawOom) };
 }
 
-function runPath({ folder }: Place): string {
+export function runPath({ folder }: Place): string {
   const hasRun = process.getuid?.() === 0 && existsSync("/run") && statfsSync("/run").type === tmpfsMagic;
   return join(hasRun ? "/run" : "/dev/shm", `aether-${hash("sha256", folder).slice(0, 16)}`);
 }

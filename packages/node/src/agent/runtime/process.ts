@@ -1,13 +1,13 @@
-/** A program of the node, run as the agent's user in a working folder of its own. */
-import { access, chmod, constants, copyFile, mkdir, rm, stat, symlink } from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
+/** A program of the node, run in a working folder of its own. */
+import { access, chmod, chown, constants, copyFile, mkdir, open, stat, symlink } from "node:fs/promises";
+import { dirname, resolve } from "node:path";
+import { asAccount, handOver, homeOf, lackOfUser, volumePathOf } from "./account.ts";
 import { execute } from "./execution.ts";
 import type { Launcher } from "./launcher.ts";
 import { removeTree } from "./remove-tree.ts";
 import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "./runtime.ts";
-import { systemPath } from "./shim.ts";
-
-export const workFolderOf = ({ folder }: Task): string => join(folder, "work");
+import { systemPath, type Program } from "./shim.ts";
+import { putInWorkFolder, workFolderOf } from "./work-folder.ts";
 
 const nodeFolder = dirname(process.execPath);
 const folders = `${process.env["PATH"] ?? ""}:${systemPath}`.split(":").filter((folder) => folder.startsWith("/"));
@@ -24,29 +24,40 @@ export class ProcessRuntime implements Runtime {
   }
 
   async probe(): Promise<string | null> {
-    return (await lackOfProgram("setsid")) ?? lackOfProgram("dd");
+    return (await lackOfProgram("setsid")) ?? (await lackOfProgram("dd")) ?? lackOfUser();
   }
 
   async prepare(task: Task): Promise<void> {
     const { artifact, volumes } = task.template;
     await mkdir(workFolderOf(task), { recursive: true, mode: 0o700 });
-    for (const { name, path } of volumes) await symlink(task.volumes[name]?.path ?? "", await vacated(task, path));
-    // A copy, because the workload could change the cache through a link.
-    if (artifact !== undefined)
-      await copyFile(task.artifacts[artifact.digest] ?? "", await vacated(task, artifact.name), constants.COPYFILE_FICLONE);
+    if (task.account) await chown(workFolderOf(task), task.account.uid, task.account.gid);
+    for (const { name, path } of volumes) await putInWorkFolder(task, path, (draft) => symlink(volumePathOf(task, name), draft));
+    if (artifact === undefined) return;
+    // A copy, because the workload could change the cache through a link. It is made once, so it must survive a power cut.
+    await putInWorkFolder(task, artifact.name, async (draft) => {
+      await copyFile(task.artifacts[artifact.digest] ?? "", draft, constants.COPYFILE_FICLONE);
+      await sync(draft);
+    });
+    await sync(workFolderOf(task));
   }
 
   async start(task: Task, inputs: Inputs): Promise<void> {
+    const { account, folder, template } = task;
     for (const { path, source, mode } of inputs.files) {
-      const target = await vacated(task, path);
       // A file with a secret stays in memory. Others are copied, because interpreters look for modules beside a link's target.
-      if (source.startsWith(task.folder)) await copyFile(source, target).then(() => chmod(target, mode));
-      else await symlink(source, target);
+      await putInWorkFolder(task, path, async (draft) => {
+        if (source.startsWith(folder)) return copyFile(source, draft).then(() => chmod(draft, mode));
+        if (account) await chown(source, account.uid, account.gid);
+        return symlink(source, draft);
+      });
     }
-    const [command, environment, cwd] = [commandOf(task), environmentOf(task, inputs), workFolderOf(task)];
-    const lack = await lackOfProgram(command[0] ?? "", environment["PATH"], cwd);
+    const program = programOf(task, inputs, commandOf(task));
+    // Another user's volumes are not at their paths in the agent's mount namespace.
+    const isVisible = account === undefined || template.volumes.length === 0;
+    const lack = isVisible ? await lackOfProgram(program.command[0] ?? "", program.environment["PATH"], program.cwd) : null;
     if (lack !== null) throw new Error(lack);
-    await this.#launcher.start(task, { command, environment, cwd, limits: task.template.resources });
+    if (account) await handOver(task, account, this.#launcher.runFolder(task));
+    await this.#launcher.start(task, { ...asAccount(task, program), limits: template.resources });
   }
 
   observe = (task: Task): Promise<Observation> => this.#launcher.observe(task);
@@ -58,10 +69,10 @@ export class ProcessRuntime implements Runtime {
   }
 
   async exec(task: Task, inputs: Inputs, { command, terminal }: ExecRequest): Promise<Execution> {
-    const environment = environmentOf(task, inputs);
     const words = command.length > 0 ? command : [(await lackOfProgram("/bin/bash")) === null ? "/bin/bash" : "/bin/sh"];
-    const joined = ["/bin/sh", "-c", joinScript, "sh", ...this.#launcher.locate(task).cgroups, "--", ...words];
-    return execute({ command: joined, environment, cwd: workFolderOf(task), terminal });
+    const program = asAccount(task, programOf(task, inputs, words));
+    const joined = ["/bin/sh", "-c", joinScript, "sh", ...this.#launcher.locate(task).cgroups, "--", ...program.command];
+    return execute({ ...program, command: joined, terminal });
   }
 }
 
@@ -80,17 +91,13 @@ function commandOf({ template: { command, artifact } }: Task): readonly string[]
   return [...(/\.jar$/i.test(artifact.name) ? ["java", "-jar"] : []), `./${artifact.name}`];
 }
 
-const environmentOf = (task: Task, { environment }: Inputs): Inputs["environment"] => ({
-  PATH: searchPath,
-  HOME: workFolderOf(task),
-  ...environment,
-});
+function programOf(task: Task, { environment }: Inputs, command: readonly string[]): Program {
+  const name = task.account?.name ?? null;
+  const own = { PATH: searchPath, HOME: homeOf(task), ...(name !== null && { USER: name, LOGNAME: name }) };
+  return { command, environment: { ...own, ...environment }, cwd: workFolderOf(task) };
+}
 
-/** A path in the working folder, with its parent made and nothing at it. */
-async function vacated(task: Task, path: string): Promise<string> {
-  const target = resolve(workFolderOf(task), path);
-  if (!target.startsWith(`${workFolderOf(task)}/`)) throw new Error(`${path} is outside the working folder`);
-  await mkdir(dirname(target), { recursive: true });
-  await rm(target, { force: true });
-  return target;
+async function sync(path: string): Promise<void> {
+  const file = await open(path);
+  await file.sync().finally(() => void file.close());
 }

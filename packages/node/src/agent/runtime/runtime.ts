@@ -15,6 +15,15 @@ export interface Task extends Assignment {
   readonly artifacts: Readonly<Record<string, string>>;
   /** By name. */
   readonly volumes: Readonly<Record<string, Disk>>;
+  /** Of a process that does not run as the agent's user. */
+  readonly account?: Account;
+}
+
+export interface Account {
+  /** Null: a number that the node's user database does not have. */
+  readonly name: string | null;
+  readonly uid: number;
+  readonly gid: number;
 }
 
 export interface Disk {

@@ -6,7 +6,7 @@ export const logBytesMax = 8 * 1024 * 1024;
 export const systemPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /**
- * Runs in the task's folder, with the workload's cgroup as $1 and its own as $2; both may be empty.
+ * Runs in the task's folder, with the workload's cgroup as $1, its own as $2, and the value of AETHER_MARK as $3; each may be empty.
  * The workload is in the foreground, because `&` would make it ignore SIGINT. dd copies without buffering, and a full disk only loses lines.
  */
 export const shimScript = `exec 3>&2 2>/dev/null
@@ -20,6 +20,7 @@ trap : TERM HUP
     while [ -e stopping ] && kill -0 "-$pid"; do sleep 0.05; done
     kill -9 "-$pid"
     [ -z "$1" ] || echo 1 >"$1/cgroup.kill"
+    [ -z "$3" ] || kill -9 $(grep -lF "AETHER_MARK=$3" /proc/[0-9]*/environ | cut -d/ -f3)
     echo $code 1<>exit.new && mv exit.new exit
   fi
 } | {

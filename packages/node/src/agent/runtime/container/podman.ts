@@ -29,12 +29,13 @@ export function limitOptions(limits: Limits | null): readonly string[] {
 }
 
 export function taskOptions(task: Task, { files }: Inputs): readonly string[] {
-  const { command, ports, volumes, mounts } = task.template;
+  const { command, user, ports, volumes, mounts } = task.template;
   const host = isIPv6(task.host) ? `[${task.host}]` : task.host;
   return [
     "--pull=never",
     `--hostname=${task.workload}-${task.slot}`,
     ...(command.length === 0 ? [] : [`--entrypoint=${JSON.stringify(command)}`]),
+    ...(user === undefined ? [] : [`--user=${user}`]),
     ...ports.map(({ name, to, protocol }) => {
       const port = task.ports[name];
       return `--publish=${host}:${port}:${to ?? port}/${protocol === "udp" ? "udp" : "tcp"}`;

@@ -18,6 +18,7 @@ const web = () =>
   taskNamed(
     "web",
     {
+      user: "4321",
       ports: [{ name: "http", protocol: "http", to: 8080 }],
       volumes: [{ name: "data", path: "/data", sizeBytes: MiB, driver: "folder" }],
       mounts: [{ source: odd, path: odd, readOnly: true }],
@@ -42,13 +43,13 @@ export async function serve(): Promise<void> {
 }
 
 export async function exec(): Promise<void> {
-  const script = `cat >&2; printf '%s|%s' "$TOKEN" "$KEY"; cd /sys/fs/cgroup; cat cpu.max memory.max /etc/app/given "$0/file"
+  const script = `cat >&2; id -u; printf '%s|%s' "$TOKEN" "$KEY"; cd /sys/fs/cgroup; cat cpu.max memory.max /etc/app/given "$0/file"
     touch "$0/new" 2>/dev/null || echo read-only; echo kept >/data/file; exit 3`;
   const bytes = Buffer.from([0, 16, 17, 255, 13, 10]);
   const piped = await containers.exec(web(), noInputs, { command: ["sh", "-c", script, odd] });
   piped.stdin.end(bytes);
   assert.deepEqual(await Promise.all([text(piped.stdout), buffer(piped.stderr), piped.exited]), [
-    `${environment.TOKEN}|${environment.KEY}90000 100000\n${32 * MiB}\ngiven\nmounted\nread-only\n`,
+    `4321\n${environment.TOKEN}|${environment.KEY}90000 100000\n${32 * MiB}\ngiven\nmounted\nread-only\n`,
     bytes,
     3,
   ]);

@@ -1,0 +1,98 @@
+/** Runs a process as another user than the agent's: docs/internals/runtimes.md. */
+import { chmod, mkdir, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { quoted } from "@aether/core/text/shell-quote";
+import { textIn } from "../telemetry/reading.ts";
+import { runPath } from "./launcher.ts";
+import type { Account, Task } from "./runtime.ts";
+import { systemPath, type Program } from "./shim.ts";
+import { obstacleOf, runTool, ToolError } from "./tool.ts";
+import { workFolderOf } from "./work-folder.ts";
+
+/** The exit code of getent(1). */
+const notFound = 2;
+
+/** `user` is USER[:GROUP], by name or number. Undefined: the agent's own. */
+export async function accountOf(user = process.env["AETHER_WORKLOAD_USER"] ?? ""): Promise<Account | undefined> {
+  if (user === "") return undefined;
+  const [login = "", group] = user.split(":");
+  const [name = null, , uid = login, ownGid = login] = await entryOf("passwd", login);
+  const gid = group === undefined ? ownGid : ((await entryOf("group", group))[2] ?? group);
+  if (Number(uid) === process.getuid?.() && (group === undefined || Number(gid) === process.getgid?.())) return undefined;
+  if (process.getuid?.() !== 0) throw new Error(`the user ${user} needs an agent that runs as root`);
+  return { name, uid: Number(uid), gid: Number(gid) };
+}
+
+/** Why no process can run as this user, or null. */
+export const lackOfUser = (user?: string): Promise<string | null> =>
+  obstacleOf(
+    accountOf(user).then((account) => account && runTool("unshare", ["--mount", "setpriv", ...switchOptions(account), "true"])),
+  );
+
+/** The working folder and the volumes as the process sees them. Another user cannot pass through the agent's data folder. */
+export const homeOf = (task: Task): string => (task.account ? join(runPath(task), "work") : workFolderOf(task));
+export const volumePathOf = (task: Task, name: string): string =>
+  task.account ? join(runPath(task), `volume-${name}`) : (task.volumes[name]?.path ?? "");
+
+/** Gives the user its folders, and makes their mount points. chown follows no link, and changes the top of a tree last. */
+export async function handOver(task: Task, { uid, gid }: Account, runFolder: string): Promise<void> {
+  await chmod(runFolder, 0o711);
+  for (const [folder, mountPoint] of mountsOf(task)) {
+    await mkdir(mountPoint, { recursive: true });
+    if ((await stat(folder)).uid !== uid) await runTool("chown", ["-hRP", `+${uid}:+${gid}`, "--", `${folder}/`]);
+  }
+}
+
+/** The variables travel under other names, so that PATH or LD_PRELOAD cannot steer what still runs as root. */
+export function asAccount(task: Task, program: Program): Program {
+  const { account, template } = task;
+  if (account === undefined) return program;
+  const variables = Object.entries(program.environment);
+  const hasLowPort = template.ports.some(({ host }) => host !== undefined && host < 1_024);
+  const capabilities = hasLowPort ? ["--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service"] : [];
+  const asRoot = [
+    ...mountsOf(task).map((paths) => `mount -n --bind ${paths.map(quoted).join(" ")}`),
+    // Only the owner of a pipe or terminal can open it again, as /dev/stdout.
+    `if [ -p /proc/self/fd/1 ] || [ -t 1 ]; then chown +${account.uid} /proc/self/fd/1; fi`,
+    `exec setpriv ${[...switchOptions(account), ...capabilities].join(" ")} "$@"`,
+  ];
+  const asUser = [
+    `cd ${quoted(homeOf(task))}; unset OLDPWD`,
+    ...variables.map(([name], at) => `export ${quoted(name)}="$AETHER__${at}"; unset AETHER__${at}`),
+    'exec "$@"',
+  ];
+  return {
+    command: ["unshare", "--mount", "--propagation=slave", ...shell(asRoot), ...shell(asUser), ...program.command],
+    environment: { PATH: systemPath, ...Object.fromEntries(variables.map(([, value], at) => [`AETHER__${at}`, value])) },
+    cwd: "/",
+  };
+}
+
+const shell = (lines: readonly string[]): readonly string[] => ["/bin/sh", "-ec", lines.join("\n"), "sh"];
+
+const mountsOf = (task: Task): readonly (readonly [string, string])[] => [
+  [workFolderOf(task), homeOf(task)],
+  ...Object.entries(task.volumes).map(([name, { path }]) => [path, volumePathOf(task, name)] as const),
+];
+
+const switchOptions = ({ name, uid, gid }: Account): readonly string[] => [
+  `--reuid=${uid}`,
+  `--regid=${gid}`,
+  name === null ? "--clear-groups" : "--init-groups",
+  "--no-new-privs",
+];
+
+/** A number needs no entry. Nine digits stay clear of 2^32 - 1, which tells the kernel to change nothing. */
+async function entryOf(database: "passwd" | "group", key: string): Promise<readonly string[]> {
+  // This saves most starts a child process.
+  const local = textIn(`/etc/${database}`)
+    .split("\n")
+    .find((line) => line.startsWith(`${key}:`));
+  try {
+    return (local ?? (await runTool("getent", [database, "--", key], { timeout: 10_000 }))).split(":");
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.exitCode !== notFound) throw error;
+    if (/^\d{1,9}$/.test(key)) return [];
+    throw new Error(`the node has no ${database === "group" ? "group" : "user"} ${key}`, { cause: error });
+  }
+}

@@ -1,0 +1,88 @@
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import type { Template } from "@aether/core/workload-spec/spec";
+import { afterEach, describe, expect, it } from "vitest";
+import { textIn } from "../telemetry/reading.ts";
+import { accountOf, lackOfUser } from "./account.ts";
+import { Launcher } from "./launcher.ts";
+import { ProcessRuntime } from "./process.ts";
+import type { Inputs, Task } from "./runtime.ts";
+import { dataDirOf, disposeTask, noInputs, taskOf } from "./testing/task.ts";
+
+let task: Task;
+afterEach(() => disposeTask(task));
+
+const runtime = (): ProcessRuntime => new ProcessRuntime(new Launcher(dataDirOf(task)));
+const script = (line: string): Partial<Template> => ({ command: ["sh", "-c", line] });
+
+/** Resolves with the log. */
+async function run(inputs: Partial<Inputs> = {}): Promise<string> {
+  const processes = runtime();
+  await processes.prepare(task);
+  await processes.start(task, { ...noInputs, ...inputs });
+  const seen = await processes.observe(task);
+  if (seen.state === "running") await seen.exited;
+  return textIn(join(task.folder, "output.log"));
+}
+
+function fileAt(path: string): Inputs["files"] {
+  const source = join(task.folder, "file-0");
+  writeFileSync(source, "text\n");
+  return [{ path, source, mode: 0o600 }];
+}
+
+it("a restart writes no file through a link that the run before has left", async () => {
+  task = taskOf(script("cat etc/conf; rm -r etc; ln -s ../other etc"));
+  mkdirSync(join(task.folder, "other"));
+  await run({ files: fileAt("etc/conf") });
+  expect([await run({ files: fileAt("etc/conf") }), readdirSync(join(task.folder, "other"))]).toEqual(["text\ntext\n", []]);
+});
+
+it("a working folder that is deeper than the longest path is removed", async () => {
+  task = taskOf(script(`mkdir -p ${`${"d".repeat(200)}/`.repeat(25)}`));
+  expect(await run()).toBe("");
+  await runtime().remove(task);
+  expect(existsSync(join(task.folder, "work"))).toBe(false);
+});
+
+const canSwitch = process.getuid?.() === 0 && spawnSync("unshare", ["--mount", "true"]).status === 0;
+
+describe.skipIf(!canSwitch)(`as another user${canSwitch ? "" : " (skipped: it needs root and mount namespaces)"}`, () => {
+  const account = { name: null, uid: 54_321, gid: 54_322 };
+
+  it("a process owns its folder, files, artifact and volume, and cannot enter the agent's folder", async () => {
+    const volumes = [{ name: "data", path: "var/data", sizeBytes: 0, driver: "folder" as const }];
+    task = taskOf({ command: [], artifact: { digest: "d", name: "app" }, volumes }, { account });
+    const [path, app] = [join(dataDirOf(task), "it's data"), join(dataDirOf(task), "app")];
+    execFileSync("install", ["-D", "-m600", "/dev/null", join(path, "old")]);
+    const lines = 'id -u; id -G; touch ~/new etc/new; cat ~/etc/conf >>var/data/old; [ -x "$AGENT" ] || echo "$A" >/dev/stderr';
+    writeFileSync(app, `#!/bin/sh\n${lines}`, { mode: 0o555 });
+    task = { ...task, artifacts: { d: app }, volumes: { data: { type: "folder", path } } };
+    const environment = { A: "'$(x)\n ü", AGENT: dataDirOf(task) };
+    expect(await run({ files: fileAt("etc/conf"), environment })).toBe(`54321\n54322\n${environment.A}\n`);
+    await runtime().remove(task);
+    expect(textIn(join(path, "old"))).toBe("text\n");
+  });
+
+  it.each([{}, { terminal: { name: "xterm", columns: 80, rows: 24 } }])("so does exec, whatever its PATH: %j", async (how) => {
+    task = taskOf(script(":"), { account });
+    await run();
+    const inputs = { ...noInputs, environment: { PATH: "/nowhere" } };
+    const { stdout } = await runtime().exec(task, inputs, { command: ["/usr/bin/id", "-u"], ...how });
+    expect((await text(stdout)).trim()).toBe("54321");
+  });
+
+  it("a port below 1024 brings the one capability that it takes", async () => {
+    const ports = [{ name: "web", protocol: "http" as const, host: 80 }];
+    task = taskOf({ ...script("grep -E 'CapEff|NoNewPrivs' /proc/self/status"), ports }, { account });
+    expect(await run()).toMatch(/^CapEff:\s0+400\nNoNewPrivs:\s1\n$/);
+  });
+
+  it("users are found by name or number", async () => {
+    task = taskOf();
+    expect([await accountOf("54321:54322"), await accountOf("root")]).toEqual([account, undefined]);
+    expect([await lackOfUser("nobody"), await lackOfUser("no-such")]).toEqual([null, "the node has no user no-such"]);
+  });
+});
