@@ -2,6 +2,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { agentsBlock } from "./agents/tables.ts";
+import { auctionsBlock } from "./auctions/tables.ts";
 import { writeCurves } from "./curves.ts";
 import { loadResult, type PartName, type PointsData, type Results, type Saved } from "./results.ts";
 import {
@@ -30,6 +31,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   reads: (data) => pointsBlock(data, false),
   lists: listsTable,
   agents: agentsBlock,
+  auctions: auctionsBlock,
   failover: failoverTable,
   restart: restartTable,
   memory: memoryTable,

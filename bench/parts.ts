@@ -1,5 +1,6 @@
 /** Every part of the bench, in the order in which they run, whatever the order they were asked in. */
 import { measureAgents } from "./agents/measure.ts";
+import { measureAuctions } from "./auctions/measure.ts";
 import { measureBackup } from "./backup.ts";
 import { measureBringBack } from "./bring-back.ts";
 import { measureClouds } from "./clouds.ts";
@@ -68,6 +69,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 0.9,
     scene: null,
     measure: measureAgents,
+  }),
+  part({
+    name: "auctions",
+    about: "placements a second with 3 to 5,000 nodes, and auctions by number of bidders (needs 12,000 open files)",
+    minutes: 4,
+    quickMinutes: 0.7,
+    scene: null,
+    measure: measureAuctions,
   }),
   part({
     name: "memory",

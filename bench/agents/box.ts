@@ -9,6 +9,9 @@ import { inTurn } from "./dial-turns.ts";
 import { after } from "./fleet-timers.ts";
 import { sample } from "./sample.ts";
 
+/** Without it a box runs nothing and answers no question. */
+export type Equipment = Partial<Pick<AgentPorts, "work" | "topics">>;
+
 export class Box {
   readonly name: string;
   /** Why each of its connections ended. */
@@ -22,13 +25,15 @@ export class Box {
   #agent: Agent | null = null;
   readonly #identity: AgentIdentity;
   readonly #dial: AgentPorts["dial"];
+  readonly #equipment: Equipment;
   #address = "";
   /** Open, or being dialled. */
   readonly #links = new Set<Link>();
   #destination: string | null = null;
   #onView: () => void = () => undefined;
 
-  constructor(identity: AgentIdentity, key: string) {
+  constructor(identity: AgentIdentity, key: string, equipment: Equipment) {
+    this.#equipment = equipment;
     this.name = identity.name;
     this.#identity = identity;
     this.#dial = makeDial(key);
@@ -46,11 +51,12 @@ export class Box {
   /** Resolves with its first view. */
   start(): Promise<void> {
     this.#agent = startTestAgent(this.#identity, "", {
+      ...this.#equipment,
       clock: { now: () => performance.now(), after: (ms, f) => this.#after(ms, f) },
       telemetry: () => sample,
       random: () => (this.#destination === null ? Math.random() : 0),
       saveView: async () => this.#onView(),
-      work: { obey: (orders) => this.#obey(orders), observe: () => ({ running: [], states: {} }) },
+      work: { obey: (orders) => this.#obey(orders), observe: () => this.#equipment.work?.observe() ?? { running: [], states: {} } },
       dial: (chosen, identity, events) => {
         this.faults.push(this.#agent?.session.fault ?? "");
         const address = this.#destination ?? chosen;
@@ -103,7 +109,9 @@ export class Box {
     });
   }
 
-  #obey({ view, leaseUntil }: Orders): void {
+  #obey(orders: Orders): void {
+    const { view, leaseUntil } = orders;
+    this.#equipment.work?.obey(orders);
     const now = performance.now();
     if (leaseUntil > this.leaseUntil && this.leaseUntil < now) this.#renewedLateAt = now;
     this.leaseUntil = leaseUntil;

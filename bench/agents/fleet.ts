@@ -13,7 +13,7 @@ import { joinTestAgent } from "@aether/node/testing/test-agent";
 import type { AetherCluster } from "../aether-cluster.ts";
 import { ask } from "../member-http.ts";
 import { pause } from "../stage.ts";
-import { Box } from "./box.ts";
+import { Box, type Equipment } from "./box.ts";
 import type { AgentsData } from "./figures.ts";
 import { inParallel, spentOn } from "./meters.ts";
 
@@ -25,29 +25,36 @@ export class Fleet {
   readonly boxes: Box[] = [];
   readonly #operator: TlsMaterial;
   readonly #client: StreamClient;
+  readonly #equip: (name: string) => Equipment;
   #named = 0;
 
-  constructor(cluster: AetherCluster, operator: TlsMaterial) {
+  constructor(cluster: AetherCluster, operator: TlsMaterial, equip: (name: string) => Equipment = () => ({})) {
     const { nodes, clusterId } = cluster.harness;
     const endpoints = nodes.map(({ address }) => address);
     this.cluster = cluster;
     this.addresses = endpoints.map(agentAddressOf);
     this.#operator = operator;
+    this.#equip = equip;
     this.#client = openStreamClient({ endpoints, tls: clientTls(operator, { clusterId }), deadlineMs: 30_000 });
+  }
+
+  async token(uses: number): Promise<string> {
+    const { harness } = this.cluster;
+    const { text, hash } = makeToken(harness.clusterId, harness.ca.certificate);
+    await this.submit(CreateAgentToken.of(tokenIdOf(hash), { hash, uses }));
+    return text;
   }
 
   /** Joins boxes at all members in turn, and starts them. Only the joins are timed. */
   async add(count: number): Promise<AgentsData["joins"]> {
-    const { harness, pids } = this.cluster;
-    const { text, hash } = makeToken(harness.clusterId, harness.ca.certificate);
-    await this.submit(CreateAgentToken.of(tokenIdOf(hash), { hash, uses: count }));
+    const text = await this.token(count);
     const keys = Array.from({ length: count }, makeKey);
-    const { ms, cpuMs } = await spentOn(pids, () =>
+    const { ms, cpuMs } = await spentOn(this.cluster.pids, () =>
       inParallel(keys, async (key) => {
         const n = this.#named++;
         const identity = await joinTestAgent(this.addresses[n % this.addresses.length]!, text, `box-${n}`, key);
         if ("reason" in identity) throw new Error(`box-${n} did not join: ${identity.message}`);
-        this.boxes.push(new Box(identity, key));
+        this.boxes.push(new Box(identity, key, this.#equip(identity.name)));
       }),
     );
     await inParallel(this.boxes.slice(-count), (box) => box.start());
@@ -89,9 +96,13 @@ export class Fleet {
 
   async leader(): Promise<{ readonly place: number; readonly term: number; readonly applied: number }> {
     const place = await this.cluster.leader();
-    const answer = await ask(this.cluster.harness.nodes[place]!.address, this.#operator, "GET", "/v1/member");
-    if (answer?.status !== 200) throw new Error("the leader does not answer");
-    return { ...(answer.body as { readonly term: number; readonly applied: number }), place };
+    return { ...(await this.read<{ readonly term: number; readonly applied: number }>(place, "/v1/member")), place };
+  }
+
+  async read<T>(place: number, path: string): Promise<T> {
+    const answer = await ask(this.cluster.harness.nodes[place]!.address, this.#operator, "GET", path, undefined, 30_000);
+    if (answer?.status !== 200) throw new Error(`cannot read ${path}: ${JSON.stringify(answer)}`);
+    return answer.body as T;
   }
 
   stop(): void {

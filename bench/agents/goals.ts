@@ -1,15 +1,9 @@
 /** The goals for agents, judged from the figures alone. */
+import { atMost } from "../goals.ts";
 import { median, sum } from "../statistics.ts";
-import { fixed, whole } from "../table.ts";
+import { whole } from "../table.ts";
 import type { TargetRow } from "../targets.ts";
 import type { AgentsData, CommitRound, IdleStep } from "./figures.ts";
-
-/** A figure that is missing, or that noise has made negative, proves nothing. */
-function atMost(what: string, value: number, limit: number, unit: string): TargetRow {
-  const wanted = `≤ ${limit}${unit}`;
-  if (!(Number.isFinite(value) && value >= 0)) return { what, wanted, reached: "", verdict: "not measured" };
-  return { what, wanted, reached: `${fixed(value, unit === "" ? 0 : 2)}${unit}`, verdict: value <= limit ? "reached" : "missed" };
-}
 
 /** The cost of one agent in the largest fleet, relative to that in the next smaller one. */
 function growth(idle: readonly IdleStep[], added: (step: IdleStep) => number): number {

@@ -4,17 +4,16 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { beatMs, relayMs } from "@aether/core/agent-protocol/times";
 import { daemonNodeOptions } from "@aether/node/process/node-options";
-import { readOpenFilesMax } from "@aether/node/process/usage";
 import { freePort } from "@aether/node/testing/cluster-harness";
 import type { BenchCluster } from "../load.ts";
 import { residentMiB } from "../process-costs.ts";
-import { pause, say, type Stage } from "../stage.ts";
+import { pause, type Stage } from "../stage.ts";
 import { sum } from "../statistics.ts";
 import { detection, followerDeath, storm, victims } from "./failures.ts";
 import type { AgentsData, CommitRound, IdleStep, InProcessStep } from "./figures.ts";
 import { withoutHeartbeats } from "./fleet-timers.ts";
 import { Fleet } from "./fleet.ts";
-import { cpuDuring, inspectArguments, spentOn, type Window } from "./meters.ts";
+import { cpuDuring, inspectArguments, requireOpenFiles, spentOn, step, type Window } from "./meters.ts";
 import { sample } from "./sample.ts";
 import { floorCosts, memberCosts } from "./session-costs.ts";
 import { viewTimes } from "./views.ts";
@@ -34,9 +33,7 @@ const inFlight = 64;
 
 export async function measureAgents(stage: Stage): Promise<AgentsData> {
   const { agents, quick } = stage.options;
-  const files = 2 * agents + 2_000;
-  if ((readOpenFilesMax() ?? Infinity) < files)
-    throw new Error(`${agents} agents need ${files} open files: raise ulimit -n, or lower --agents`);
+  requireOpenFiles(agents);
   const inspectorPorts = [await freePort(), await freePort(), await freePort()];
   const cluster = await stage.aether(undefined, (place) => inspectArguments(inspectorPorts[place]!), true);
   const fleet = new Fleet(cluster, await cluster.harness.material("operator", "bench"));
@@ -97,16 +94,6 @@ async function overSockets(
     detection: detected,
     storm: await step("the storm", storm(fleet)),
   };
-}
-
-/** Shows each figure at once, so that a later failure does not lose it. */
-async function step<T>(what: string, work: Promise<T>): Promise<T> {
-  say(`  ${process.uptime().toFixed(0).padStart(4)} s  ${what}`);
-  const figures = await work;
-  say(
-    `          ${JSON.stringify(figures, (_, value: unknown) => (typeof value === "number" ? Number(value.toFixed(2)) : value))}`,
-  );
-  return figures;
 }
 
 async function idleStep(fleet: Fleet, window: Window, alsoQuiet: boolean): Promise<IdleStep> {

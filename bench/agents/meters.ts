@@ -1,8 +1,10 @@
 /** How the bench of agents drives work, and reads what it costs other processes. */
+import { readOpenFilesMax } from "@aether/node/process/usage";
 import { inspect } from "../inspector.ts";
 import { cpuMsOf, residentMiB } from "../process-costs.ts";
-import { pause } from "../stage.ts";
-import { sum } from "../statistics.ts";
+import { pause, say } from "../stage.ts";
+import { quantile, sum } from "../statistics.ts";
+import type { Latency } from "./figures.ts";
 
 /** How long heartbeats get to spread out, and how long CPU is then measured. */
 export interface Window {
@@ -56,4 +58,22 @@ export async function collectedKiB(pid: number, inspectorPort: number): Promise<
   await inspector.heapBytes().finally(() => inspector.close());
   await pause(200);
   return residentMiB(pid) * 1024;
+}
+
+export const latency = (ms: readonly number[]): Latency => ({ p50: quantile(ms, 0.5), p99: quantile(ms, 0.99) });
+
+/** Shows each figure at once, so that a later failure does not lose it. */
+export async function step<T>(what: string, work: Promise<T>): Promise<T> {
+  say(`  ${process.uptime().toFixed(0).padStart(4)} s  ${what}`);
+  const figures = await work;
+  say(
+    `          ${JSON.stringify(figures, (_, value: unknown) => (typeof value === "number" ? Number(value.toFixed(2)) : value))}`,
+  );
+  return figures;
+}
+
+export function requireOpenFiles(agents: number): void {
+  const files = 2 * agents + 2_000;
+  if ((readOpenFilesMax() ?? Infinity) < files)
+    throw new Error(`${agents} agents need ${files} open files: raise ulimit -n, or lower --agents`);
 }

@@ -2,9 +2,9 @@
 import { LabelAgent } from "@aether/core/agent/commands";
 import { eventually } from "@aether/node/testing/cluster-harness";
 import { pause } from "../stage.ts";
-import { quantile } from "../statistics.ts";
-import type { Latency, ViewTimes } from "./figures.ts";
+import type { ViewTimes } from "./figures.ts";
 import type { Fleet } from "./fleet.ts";
+import { latency } from "./meters.ts";
 
 interface Change {
   readonly n: number;
@@ -15,8 +15,6 @@ interface Change {
 
 /** Below what one client takes. */
 const unansweredMax = 4_000;
-
-const latency = (ms: readonly number[]): Latency => ({ p50: quantile(ms, 0.5), p99: quantile(ms, 0.99) });
 
 /** Submits at a fixed pace, whatever the answers do; a change that waits for room counts as submitted. Use each pace once: it names the label. */
 export async function viewTimes(fleet: Fleet, perSecond: number, ms: number): Promise<ViewTimes> {
