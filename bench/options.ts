@@ -138,5 +138,4 @@ export const separate: Readonly<Record<string, string>> = {
   hosts: "./hosts.ts",
   upgrade: "./upgrade.ts",
   driver: "./raft-driver.ts",
-  "container-start": "./container-start.ts",
 };

@@ -5,6 +5,7 @@ import { agentsBlock } from "./agents/tables.ts";
 import { auctionsBlock } from "./auctions/tables.ts";
 import { writeCurves } from "./curves.ts";
 import { loadResult, type PartName, type PointsData, type Results, type Saved } from "./results.ts";
+import { startupBlock } from "./startup/tables.ts";
 import {
   backupTable,
   bringBackTable,
@@ -32,6 +33,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   lists: listsTable,
   agents: agentsBlock,
   auctions: auctionsBlock,
+  startup: startupBlock,
   failover: failoverTable,
   restart: restartTable,
   memory: memoryTable,

@@ -15,6 +15,7 @@ import { measureRestart } from "./restart.ts";
 import type { PartName, Results } from "./results.ts";
 import { measureSnapshot } from "./snapshot.ts";
 import type { Scene, Stage } from "./stage.ts";
+import { measureStartup } from "./startup/measure.ts";
 
 export interface Part<P extends PartName = PartName> {
   readonly name: P;
@@ -77,6 +78,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 0.7,
     scene: null,
     measure: measureAuctions,
+  }),
+  part({
+    name: "startup",
+    about: "a process, a container and a virtual machine beside the same command by hand; an agent's memory (needs QEMU)",
+    minutes: 3,
+    quickMinutes: 1.5,
+    scene: null,
+    measure: measureStartup,
   }),
   part({
     name: "memory",

@@ -250,3 +250,8 @@ export function listsTable({ rows, readers, rounds, sides }: ListsData): string 
   ]);
   return `${readers} readers of ${rows.toLocaleString("en")} settings, the worst of ${rounds} rounds:\n\n${table}`;
 }
+
+/** The median, with the lowest and the highest. */
+export const range = (values: readonly number[]): string =>
+  `${whole(median(values))} (${whole(lowest(values))} to ${whole(highest(values))})`;
+

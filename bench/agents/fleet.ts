@@ -84,7 +84,7 @@ export class Fleet {
     });
   }
 
-  rowOf({ name }: Box): Promise<Stored<AgentRow>> {
+  rowOf({ name }: Pick<Box, "name">): Promise<Stored<AgentRow>> {
     return new Promise((resolve, reject) => {
       this.#client.get(agents.name, name, (read) =>
         read.ok && read.stored !== null

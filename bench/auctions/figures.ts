@@ -2,7 +2,7 @@
 import type { Latency } from "../agents/figures.ts";
 
 export interface Burst extends Latency {
-  readonly what: "workloads" | "replicas" | "daemon";
+  readonly what: "workloads" | "replicas";
   readonly wanted: number;
   /** Fewer than wanted: the time ran out. */
   readonly placed: number;

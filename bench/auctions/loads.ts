@@ -15,11 +15,11 @@ import type { Market } from "./market.ts";
 const withinMs = { burst: 15_000, single: 3_000, singles: 6_000 };
 
 export async function burst(market: Market, probe: Probe, what: Burst["what"], wanted: number): Promise<Burst> {
-  const spec = specOf({ workloads: {}, replicas: { replicas: wanted }, daemon: { type: "daemon" as const } }[what]);
+  const spec = specOf({ replicas: what === "replicas" ? wanted : 1 });
   const { place, applied } = await market.fleet.leader();
   const writesBefore = probe.samples.length;
   const { result: times, cpuMs } = await spentOn([market.fleet.cluster.pids[place]!], () =>
-    market.place(what === "workloads" ? wanted : 1, spec, wanted, withinMs.burst).finally(() => market.settle()),
+    market.place(wanted / spec.replicas, spec, wanted, withinMs.burst).finally(() => market.settle()),
   );
   const writes = probe.samples.slice(writesBefore);
   const logged = await market.loggedAfter(applied);

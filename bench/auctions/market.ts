@@ -5,6 +5,7 @@ import type { Assignment } from "@aether/core/placement/assignment";
 import type { WorkloadSpec } from "@aether/core/workload-spec/spec";
 import { DeclareWorkload } from "@aether/core/workload/commands";
 import type { TlsMaterial } from "@aether/node/identity/tls";
+import { Kind } from "@aether/raft/types";
 import { decodeEntry } from "@aether/store/events/entry-codec";
 import type { AetherCluster } from "../aether-cluster.ts";
 import { Fleet } from "../agents/fleet.ts";
@@ -61,7 +62,7 @@ export class Market {
       const { to, entries } = await this.fleet.read<typeof AuditAnswer.Type>(place, `/v1/audit?from=${from}&limit=1000`);
       for (const { kind, data } of entries) {
         const bytes = Buffer.from(data, "base64");
-        if (kind === 0) logged.push({ bytes: bytes.length, events: decodeEntry(bytes).events });
+        if (kind === Kind.normal) logged.push({ bytes: bytes.length, events: decodeEntry(bytes).events });
       }
       from = to + 1;
     }

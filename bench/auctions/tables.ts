@@ -1,8 +1,8 @@
 /** The figures of auctions as markdown, and the goals judged from them. Pure. */
 import { windowMs } from "@aether/core/bid/protocol";
 import { atLeast, atMost } from "../goals.ts";
-import { highest, lowest, median, sum } from "../statistics.ts";
-import { fixed, markdown, whole } from "../table.ts";
+import { highest, median, sum } from "../statistics.ts";
+import { fixed, markdown, range, whole } from "../table.ts";
 import { targetsTable, type TargetRow } from "../targets.ts";
 import type { AuctionsData, Burst } from "./figures.ts";
 
@@ -47,9 +47,6 @@ const alone = ({ steps }: AuctionsData): string =>
     ["one workload at a time: nodes", "p50 ms", "p99 ms"],
     ...steps.map((step) => [whole(step.nodes), fixed(step.alone.p50, 1), fixed(step.alone.p99, 1)]),
   ]);
-
-const range = (values: readonly number[]): string =>
-  `${whole(median(values))} (${whole(lowest(values))} to ${whole(highest(values))})`;
 
 const bidders = (data: AuctionsData): string =>
   markdown([

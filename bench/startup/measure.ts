@@ -1,0 +1,58 @@
+/** The part `startup`. The method is in docs/speed.md. */
+import { execFile } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { agentNodeOptions } from "@aether/node/process/node-options";
+import { bootGuest, guestObstacle } from "@aether/node/testing/guest/guest";
+import { buildExampleImage } from "@aether/node/testing/image-registry";
+import { step } from "../agents/meters.ts";
+import { say, type Stage } from "../stage.ts";
+import type { StartTimes, StartupData } from "./figures.ts";
+import { realAgent } from "./real-agent.ts";
+
+const exec = promisify(execFile);
+const trial = join(import.meta.dirname, "trial.ts");
+const vmRecipe = join(import.meta.dirname, "../../fixtures/workloads/vm-image");
+const withinMs = 40_000;
+
+export async function measureStartup(stage: Stage): Promise<StartupData> {
+  const rounds = stage.options.quick ? 1 : 7;
+  const obstacle = guestObstacle();
+  return {
+    agent: await step("a real agent", realAgent(stage)),
+    kinds: {
+      process: await timesOf("process", here("process", 5 * rounds)),
+      container: obstacle ?? (await timesOf("container", inGuest(rounds))),
+      vm: obstacle ?? (await timesOf("vm", exec("sh", [join(vmRecipe, "build.sh")]).then(() => here("vm", rounds)))),
+    },
+  };
+}
+
+/** One kind that fails leaves the others their figures. */
+async function timesOf(kind: string, output: Promise<string>): Promise<StartTimes | string> {
+  try {
+    return await step(kind, output.then((text) => JSON.parse(text.trim().split("\n").at(-1)!) as StartTimes));
+  } catch (error) {
+    say(String(error));
+    return "the run failed";
+  }
+}
+
+async function here(kind: string, rounds: number): Promise<string> {
+  const args = [...agentNodeOptions, trial, kind, String(rounds), String(withinMs), join(vmRecipe, "built")];
+  return (await exec(process.execPath, args)).stdout;
+}
+
+async function inGuest(rounds: number): Promise<string> {
+  const folder = mkdtempSync(join(tmpdir(), "aether-guest-"));
+  try {
+    buildExampleImage(join(folder, "image.tar"));
+    const guest = await bootGuest({ folder, programs: [trial] });
+    const script = `TMPDIR=/var/tmp node ${agentNodeOptions.join(" ")} trial.mjs container ${rounds} ${withinMs} /payload`;
+    return await guest.run(script).finally(() => guest.close());
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}

@@ -1,0 +1,31 @@
+/** The figures of start-up as markdown, and the goals judged from them. Pure. */
+import { atMost } from "../goals.ts";
+import { highest, median } from "../statistics.ts";
+import { fixed, markdown, range, whole } from "../table.ts";
+import { targetsTable, type TargetRow } from "../targets.ts";
+import type { StartTimes, StartupData } from "./figures.ts";
+
+const middle = (times: StartTimes | string, way: keyof StartTimes): number => median(typeof times === "string" ? [] : times[way]);
+const addedMs = (times: StartTimes | string): number => middle(times, "aether") - middle(times, "byHand");
+const ratio = (times: StartTimes | string): number => middle(times, "aether") / middle(times, "byHand");
+
+export const startupGoals = ({ kinds, agent }: StartupData): readonly TargetRow[] => [
+  atMost("a process's start above that by hand", addedMs(kinds.process), 30, " ms"),
+  atMost("a virtual machine's start against that by hand", ratio(kinds.vm), 1.1, "×"),
+  atMost(`an agent's resident memory with ${agent.workloads} workloads, highest`, highest(agent.residentMiB), 80, " MiB"),
+];
+
+export function startupBlock(data: StartupData): string {
+  const { startMs, idleMiB, residentMiB, workloads } = data.agent;
+  const rows = Object.entries(data.kinds).map(([kind, times]) =>
+    typeof times === "string"
+      ? [kind, 0, `not measured: ${times}`, "", "", ""]
+      : [kind, times.aether.length, range(times.aether), range(times.byHand), whole(addedMs(times)), fixed(ratio(times), 2)],
+  );
+  return [
+    targetsTable(startupGoals(data)),
+    markdown([["ms to the first output, median (range)", "rounds", "Aether", "by hand", "more", "ratio"], ...rows]),
+    `From the submission to a cluster, auction included, a process takes ${range(startMs)} ms.\n` +
+      `The agent holds ${whole(idleMiB)} MiB when idle, and ${range(residentMiB)} MiB with ${workloads} workloads.`,
+  ].join("\n\n");
+}
