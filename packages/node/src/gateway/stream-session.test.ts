@@ -128,11 +128,21 @@ describe("a command stream", () => {
     t.send(...Array.from({ length: streamInFlightMax + 1 }, (_, i) => [i, { type: "SetSetting", id: "a", value: i }, null]));
     await settled();
     expect(t.sent[1]?.map((f) => (f as unknown[]).slice(0, 3))).toEqual([[streamInFlightMax, 0, "too_many"]]);
-    expect(t.held).toHaveLength(streamInFlightMax);
+    await expect.poll(() => t.held.length, { timeout: 10_000 }).toBe(streamInFlightMax);
     t.held[0]?.done(ok(5));
     t.send([9000, { type: "SetSetting", id: "a", value: 1 }, null]);
     expect(t.held).toHaveLength(streamInFlightMax + 1);
     expect(t.session.inFlight).toBe(streamInFlightMax);
+  });
+
+  it("lets other work run within a long message, and keeps the order of commands", async () => {
+    const t = arrange();
+    const frames = Array.from({ length: 401 }, (_, i) => [i, { type: "SetSetting", id: "a", value: i }, null]);
+    t.send(...frames.slice(0, -1));
+    t.send(frames.at(-1));
+    expect(t.held.length).toBeLessThan(400);
+    await settled();
+    expect(t.held.map(({ s }) => s.command["value"])).toEqual([...frames.keys()]);
   });
 
   it("stops reading from a client that does not read its answers", async () => {

@@ -20,6 +20,8 @@ const resumeBelowBytes = 256 * 1024;
 const dropAboveBytes = 64 * 1024 * 1024;
 /** Rows answered at once, about; the others wait for the readers' share of the event loop. */
 const readBytesMax = 512 * 1024;
+/** Of a longer message, the rest waits for later turns of the event loop: thousands of costly commands would hold up the heartbeats. */
+const commandsPerTurn = 256;
 const readDeadlineMs = 5_000;
 const limits = { inFlight: streamInFlightMax, messageBytes: streamMessageBytesMax };
 
@@ -89,21 +91,12 @@ export function openStreamSession(socket: StreamSocket, caller: Identity, d: Str
     const frame = [seq, frameKinds.done, a.index, a.version, a.changed, a.replayed] as const;
     say(a.answer === undefined ? frame : [...frame, a.answer]);
   };
-  const serve = (frame: ParsedFrame, reads: ReadFrame[]): void => {
-    if (inFlight >= streamInFlightMax) return refuse(frame.seq, tooMany());
-    if (frame.body.type === "get") {
-      inFlight++;
-      reads.push({ seq: frame.seq, noun: String(frame.body["noun"]), id: frame.body.id });
-      return;
-    }
+  const serve = inTurns((frame) => {
     const submission = toSubmission(frame, caller, d);
-    if ("rejected" in submission) {
-      if (submission.reason === "forbidden") d.onDenied(`stream: ${submission.message}`, caller);
-      return refuse(frame.seq, submission);
-    }
-    inFlight++;
-    d.gateway.submit(submission, (a) => settled(frame.seq, a));
-  };
+    if (!("rejected" in submission)) return d.gateway.submit(submission, (a) => settled(frame.seq, a));
+    if (submission.reason === "forbidden") d.onDenied(`stream: ${submission.message}`, caller);
+    settled(frame.seq, { ok: false, rejection: submission, leader: 0 });
+  });
   const answerReads = readAnswerer(d.store, (frame) => {
     inFlight--;
     say(frame);
@@ -117,18 +110,15 @@ export function openStreamSession(socket: StreamSocket, caller: Identity, d: Str
     onMessage: (data) => {
       const frames = parseMessage(data);
       if (frames === null) return socket.close(1007, "not a msgpackr array of frames [seq, body, request]");
-      const reads: ReadFrame[] = [];
-      for (const frame of frames) serve(frame, reads);
+      for (const { seq } of frames.splice(streamInFlightMax - inFlight)) refuse(seq, tooMany());
+      inFlight += frames.length;
+      serve(frames.filter(({ body }) => body.type !== "get"));
+      const reads = frames.filter(({ body }) => body.type === "get");
       if (reads.length > 0) void d.gateway.barrier(readDeadlineMs).then((at) => answerReads(reads, at));
     },
   };
 }
 
-interface ReadFrame {
-  readonly seq: number;
-  readonly noun: string;
-  readonly id: string;
-}
 interface ParsedFrame {
   readonly seq: number;
   readonly body: Command;
@@ -136,20 +126,33 @@ interface ParsedFrame {
   readonly actor: unknown;
 }
 
+/** Serves one connection's commands in their order. */
+function inTurns(serve: (frame: ParsedFrame) => void): (frames: readonly ParsedFrame[]) => void {
+  const waiting: ParsedFrame[] = [];
+  const takeTurn = (): void => {
+    const frames = waiting.splice(0, commandsPerTurn);
+    if (waiting.length > 0) setImmediate(takeTurn);
+    for (const frame of frames) serve(frame);
+  };
+  return (frames) => {
+    if (waiting.push(...frames) === frames.length) takeTurn();
+  };
+}
+
 /** Answers one connection's reads once their barrier is settled. */
 function readAnswerer(store: EventStore, say: (frame: ServerFrame) => void) {
   let bytes = 0;
-  return async (reads: readonly ReadFrame[], at: number | Rejection): Promise<void> => {
+  return async (reads: readonly ParsedFrame[], at: number | Rejection): Promise<void> => {
     if (typeof at !== "number") {
       for (const { seq } of reads) say([seq, frameKinds.refused, at.reason, at.message, at.hint]);
       return;
     }
-    for (const { seq, noun, id } of reads) {
+    for (const { seq, body } of reads) {
       if (bytes > readBytesMax) {
         await readTurns.next();
         bytes = 0;
       }
-      const stored = store.world.get(noun, id);
+      const stored = store.world.get(String(body["noun"]), body.id);
       bytes += roughBytes(stored?.row);
       say([seq, frameKinds.found, stored ?? null, at]);
     }
@@ -169,7 +172,7 @@ const tooMany = (): Rejection =>
   reject("too_many", `${streamInFlightMax} requests of this connection are unanswered`, "wait for answers before sending more");
 
 /** Null when the message is not frames at all: the connection is then of no use. */
-function parseMessage(data: Uint8Array): readonly ParsedFrame[] | null {
+function parseMessage(data: Uint8Array): ParsedFrame[] | null {
   let message: unknown;
   try {
     message = codec.unpack(data);
