@@ -2,7 +2,7 @@
 import type { Frame } from "@aether/core/agent-protocol/frames";
 import { jsonFault } from "@aether/core/kernel/json";
 import type { Clock } from "@aether/raft/types";
-import { send, type Session } from "./session.ts";
+import type { Session } from "./session.ts";
 
 export interface Question {
   readonly names: readonly string[];
@@ -27,6 +27,8 @@ interface Open {
 }
 
 const openMax = 1_000;
+/** In between, the question leaves for the other members, and the first answers are read. */
+const askedPerTurn = 128;
 
 /** One body that cannot be written as JSON again would take all other replies with it. */
 function passable(body: unknown): Pick<Reply, "body" | "fault"> {
@@ -73,7 +75,14 @@ export class Questions {
       };
       const cancel = this.#timers.after(withinMs, finish);
       this.#open.set(id, { waiting, replies, finish });
-      for (const { link } of waiting) send(link, { t: "ask", id, topic, body, withinMs: Math.floor(withinMs) });
+      const unasked = [...waiting];
+      const takeTurn = (leftMs: number): void => {
+        if (leftMs < 0 || !this.#open.has(id)) return;
+        const text = JSON.stringify({ t: "ask", id, topic, body, withinMs: Math.floor(leftMs) } satisfies Frame<"ask">);
+        for (const session of unasked.splice(0, askedPerTurn)) if (waiting.has(session)) session.link.send(text);
+        if (unasked.length > 0) this.#timers.immediate(() => takeTurn(now + withinMs - this.#timers.now()));
+      };
+      takeTurn(withinMs);
     });
   }
 
