@@ -16,20 +16,13 @@ import { volumes } from "../volume/state.ts";
 import { needsOf, portKey } from "../workload-spec/needs.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
 import type { Batch } from "./batch.ts";
-import type { Bidder } from "./bidders.ts";
+import type { Bidder, Field } from "./bidders.ts";
 import { presenceOf } from "./eligibility.ts";
 import { isExclusive, type Instance, type Workload } from "./instances.ts";
 import { charged, quotaExcess, reservationOf } from "./ledger.ts";
 import { cheapestEviction } from "./preemption.ts";
 import { Spread } from "./spread.ts";
 import type { Vacancy } from "./vacancy.ts";
-
-/** The asked nodes that could run the workload if they had room, and the reasons of all others. */
-interface Field {
-  readonly asked: number;
-  readonly bidders: readonly Bidder[];
-  readonly others: readonly Tally[];
-}
 
 /** `bidders` are those that lacked only room. */
 export type Failure = Field;
@@ -62,7 +55,8 @@ export class WorkloadAuction {
       instances.flatMap(({ active }) => active[0] ?? []),
     );
     this.#order = bidOrder(workload.id);
-    this.#field = this.#fieldOf(selection, this.#needs);
+    const likeness = JSON.stringify([spec.constraints, this.#needs]);
+    this.#field = batch.sharedField(selection, likeness, () => this.#fieldOf(selection, this.#needs));
   }
 
   /** Null when it is placed. */

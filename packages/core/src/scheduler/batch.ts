@@ -1,11 +1,11 @@
 /** One entry of auctions while it is being decided. */
-import type { DecideAuctions } from "../auction/commands.ts";
+import type { DecideAuctions, Selection } from "../auction/commands.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { PlacementStopOrdered } from "../placement/events.ts";
 import type { Placement } from "../placement/state.ts";
 import { jsonBytes } from "../workload-spec/rules.ts";
-import { Bidders } from "./bidders.ts";
+import { Bidders, type Field } from "./bidders.ts";
 import { Ledger } from "./ledger.ts";
 
 export const batchBytesMax = 512 * 1024;
@@ -26,6 +26,7 @@ export class Batch {
   n = 0;
   effort = 0;
   #bytes = 0;
+  readonly #fields = new Map<string, readonly [Selection, Field]>();
 
   constructor(world: World, { answers, needs }: typeof DecideAuctions.Type, bits: string) {
     this.world = world;
@@ -37,6 +38,13 @@ export class Batch {
 
   get isFull(): boolean {
     return this.#bytes > batchBytesMax - headroomBytes || this.effort > effortMax;
+  }
+
+  /** Workloads that are alike check their bidders once. */
+  sharedField(selection: Selection, likeness: string, make: () => Field): Field {
+    let known = this.#fields.get(likeness);
+    if (known?.[0] !== selection) this.#fields.set(likeness, (known = [selection, make()]));
+    return known[1];
   }
 
   add(event: DomainEvent): void {

@@ -1,5 +1,6 @@
 /** The nodes that were asked in one batch: each one's answer, checked, beside what the rows say of it now. */
 import { agents } from "../agent/state.ts";
+import type { Tally } from "../auction/events.ts";
 import type { Reason } from "../auction/reasons.ts";
 import { isBidAnswer } from "../bid/answer.ts";
 import type { BidAnswer } from "../bid/protocol.ts";
@@ -11,6 +12,13 @@ import type { Account, Ledger } from "./ledger.ts";
 export interface Bidder extends Candidate, Pick<BidAnswer, "offer" | "lacks"> {
   readonly account: Account;
   readonly neighbours: readonly Account[];
+}
+
+/** The asked nodes that could run a workload if they had room, and the reasons of all others. */
+export interface Field {
+  readonly asked: number;
+  readonly bidders: readonly Bidder[];
+  readonly others: readonly Tally[];
 }
 
 const detailCharsMax = 300;

@@ -15,7 +15,7 @@ type Faults = Iterable<SpecFault>;
 /** A node that loses its lease has 10 s to end its singletons. */
 const singletonGraceMsMax = 8_000;
 
-export const jsonBytes = (value: unknown): number => new TextEncoder().encode(JSON.stringify(value)).length;
+export const jsonBytes = (value: unknown): number => Buffer.byteLength(JSON.stringify(value));
 
 export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
   if (jsonBytes(spec) > specBytesMax)

@@ -74,6 +74,7 @@ class Scheduler implements Reconciler {
     for (const [name, until] of this.#blocked) if (until <= now && this.#blocked.delete(name)) this.#dirty.add(name);
     this.#plan(now);
     for (const until of this.#blocked.values()) this.#context.wakeIn(until - now);
+    if (this.#nextBatchAt === Infinity) return evacuations;
     const waitMs = Math.max(this.#nextBatchAt, this.#queue.nextDue()) - this.#p.timers.now();
     if (waitMs > 0) this.#context.wakeIn(waitMs);
     else void this.#holdBatch();
