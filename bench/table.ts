@@ -254,4 +254,3 @@ export function listsTable({ rows, readers, rounds, sides }: ListsData): string 
 /** The median, with the lowest and the highest. */
 export const range = (values: readonly number[]): string =>
   `${whole(median(values))} (${whole(lowest(values))} to ${whole(highest(values))})`;
-

@@ -56,7 +56,10 @@ export class Box {
       telemetry: () => sample,
       random: () => (this.#destination === null ? Math.random() : 0),
       saveView: async () => this.#onView(),
-      work: { obey: (orders) => this.#obey(orders), observe: () => this.#equipment.work?.observe() ?? { running: [], states: {} } },
+      work: {
+        obey: (orders) => this.#obey(orders),
+        observe: () => this.#equipment.work?.observe() ?? { running: [], states: {} },
+      },
       dial: (chosen, identity, events) => {
         this.faults.push(this.#agent?.session.fault ?? "");
         const address = this.#destination ?? chosen;

@@ -18,9 +18,11 @@ export async function burst(market: Market, probe: Probe, what: Burst["what"], w
   const spec = specOf({ replicas: what === "replicas" ? wanted : 1 });
   const { place, applied } = await market.fleet.leader();
   const writesBefore = probe.samples.length;
-  const { result: times, cpuMs } = await spentOn([market.fleet.cluster.pids[place]!], () =>
-    market.place(wanted / spec.replicas, spec, wanted, withinMs.burst).finally(() => market.settle()),
-  );
+  const { result: times, cpuMs } = await spentOn([market.fleet.cluster.pids[place]!], async () => {
+    const placed = await market.place(wanted / spec.replicas, spec, wanted, withinMs.burst);
+    await market.settle();
+    return placed;
+  });
   const writes = probe.samples.slice(writesBefore);
   const logged = await market.loggedAfter(applied);
   const sizes = (type: string): number[] =>

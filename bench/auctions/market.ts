@@ -58,7 +58,7 @@ export class Market {
 
   async loggedAfter(index: number): Promise<readonly Logged[]> {
     const [{ place, applied }, logged] = [await this.fleet.leader(), new Array<Logged>()];
-    for (let from = index + 1; from <= applied; ) {
+    for (let from = index + 1; from <= applied;) {
       const { to, entries } = await this.fleet.read<typeof AuditAnswer.Type>(place, `/v1/audit?from=${from}&limit=1000`);
       for (const { kind, data } of entries) {
         const bytes = Buffer.from(data, "base64");

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { agentNodeOptions } from "@aether/node/process/node-options";
-import { bootGuest, guestObstacle } from "@aether/node/testing/guest/guest";
+import { bootGuest, guestObstacle, type Guest } from "@aether/node/testing/guest/guest";
 import { buildExampleImage } from "@aether/node/testing/image-registry";
 import { step } from "../agents/meters.ts";
 import { say, type Stage } from "../stage.ts";
@@ -25,7 +25,12 @@ export async function measureStartup(stage: Stage): Promise<StartupData> {
     kinds: {
       process: await timesOf("process", here("process", 5 * rounds)),
       container: obstacle ?? (await timesOf("container", inGuest(rounds))),
-      vm: obstacle ?? (await timesOf("vm", exec("sh", [join(vmRecipe, "build.sh")]).then(() => here("vm", rounds)))),
+      vm:
+        obstacle ??
+        (await timesOf(
+          "vm",
+          exec("sh", [join(vmRecipe, "build.sh")]).then(() => here("vm", rounds)),
+        )),
     },
   };
 }
@@ -33,7 +38,10 @@ export async function measureStartup(stage: Stage): Promise<StartupData> {
 /** One kind that fails leaves the others their figures. */
 async function timesOf(kind: string, output: Promise<string>): Promise<StartTimes | string> {
   try {
-    return await step(kind, output.then((text) => JSON.parse(text.trim().split("\n").at(-1)!) as StartTimes));
+    return await step(
+      kind,
+      output.then((text) => JSON.parse(text.trim().split("\n").at(-1)!) as StartTimes),
+    );
   } catch (error) {
     say(String(error));
     return "the run failed";
@@ -47,12 +55,14 @@ async function here(kind: string, rounds: number): Promise<string> {
 
 async function inGuest(rounds: number): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "aether-guest-"));
+  let guest: Guest | undefined;
   try {
     buildExampleImage(join(folder, "image.tar"));
-    const guest = await bootGuest({ folder, programs: [trial] });
+    guest = await bootGuest({ folder, programs: [trial] });
     const script = `TMPDIR=/var/tmp node ${agentNodeOptions.join(" ")} trial.mjs container ${rounds} ${withinMs} /payload`;
-    return await guest.run(script).finally(() => guest.close());
+    return await guest.run(script);
   } finally {
+    await guest?.close();
     rmSync(folder, { recursive: true });
   }
 }

@@ -32,7 +32,10 @@ export async function realAgent(stage: Stage): Promise<AgentFigures> {
   const exited = once(agent, "exit");
   try {
     await eventually("the agent has reported", 30_000, () =>
-      fleet.rowOf({ name: "box" }).then(({ row }) => row.report ?? undefined, () => undefined),
+      fleet.rowOf({ name: "box" }).then(
+        ({ row }) => row.report ?? undefined,
+        () => undefined,
+      ),
     );
     return await fill(fleet, agent.pid!, join(folder, "tasks"), stage.options.quick ? 3 : 12);
   } finally {

@@ -20,6 +20,8 @@ import type { StartTimes } from "./figures.ts";
 
 export interface Trial {
   readonly template: Partial<Template>;
+  /** How often it looks whether a round can go on. Looks take CPU from the start; the times do not come from them. */
+  readonly lookMs: number;
   /** The file of an artifact. */
   readonly fetch?: (digest: string) => string;
   /** After one that warms up. No further one begins after `withinMs`, once one has counted. */
@@ -68,10 +70,11 @@ export async function startTimes(trial: Trial): Promise<StartTimes> {
 async function round(trial: Trial, work: NodeWork, dataDir: string, id: string): Promise<readonly [number, number]> {
   const [thing, folder, kill] = [`placement/${id}`, join(dataDir, "tasks", id), trial.kill ?? killGroup];
   const until = async (holds: (phase: string | undefined) => boolean): Promise<void> => {
-    for (const endAt = performance.now() + stepMsMax; ; await sleep(20)) {
+    for (const endAt = performance.now() + stepMsMax; ; await sleep(trial.lookMs)) {
       const report = work.observe().states[thing] as PlacementReport | undefined;
       if (holds(report?.phase)) return;
-      if (report?.phase === "refused" || performance.now() > endAt) throw new Error(`${id} is ${report?.phase}: ${report?.message}`);
+      if (report?.phase === "refused" || performance.now() > endAt)
+        throw new Error(`${id} is ${report?.phase}: ${report?.message}`);
     }
   };
   // Earlier rounds stay in the view, so that no removal runs beside a start.
@@ -90,7 +93,10 @@ async function round(trial: Trial, work: NodeWork, dataDir: string, id: string):
   const [words, cwd] = [readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0").slice(0, -1), readlinkSync(`/proc/${pid}/cwd`)];
   kill(pid, folder);
   await until((phase) => phase === "restarting");
-  return [outputAt - began, await byHand([...(trial.beforeHand?.(id) ?? []), ...words], cwd, (child) => kill(child.pid!, folder))];
+  return [
+    outputAt - began,
+    await byHand([...(trial.beforeHand?.(id) ?? []), ...words], cwd, (child) => kill(child.pid!, folder)),
+  ];
 }
 
 async function byHand([program, ...args]: readonly string[], cwd: string, kill: (child: ChildProcess) => void): Promise<number> {

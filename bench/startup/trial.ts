@@ -10,8 +10,9 @@ const resources = { cpuMillis: 1_000, memoryBytes: 192 * MiB, diskBytes: 0 };
 const file = (name: string) => ({ digest: name, name });
 
 const trials: Readonly<Record<string, Omit<Trial, "rounds" | "withinMs">>> = {
-  process: { template: { resources } },
+  process: { lookMs: 50, template: { resources } },
   vm: {
+    lookMs: 200,
     template: {
       kind: "vm",
       resources,
@@ -22,6 +23,7 @@ const trials: Readonly<Record<string, Omit<Trial, "rounds" | "withinMs">>> = {
   },
   // Only for the test guest: it removes all containers.
   container: {
+    lookMs: 500,
     template: { kind: "container", resources, image: { digest: `sha256:${"a".repeat(64)}`, name: "image.tar" } },
     fetch: () => join(images, "image.tar"),
     kill: (_, folder) => void process.kill(Number.parseInt(textIn(join(folder, "container.pid"))), "SIGKILL"),

@@ -1,0 +1,26 @@
+import { GiB } from "@aether/core/workload-spec/testing/specs";
+import { assignmentOf } from "@aether/node/agent/runtime/testing/task";
+import { emptyView } from "@aether/node/agent/view";
+import { expect, it } from "vitest";
+import { Bidder } from "./bidder.ts";
+import type { AuctionsData } from "./figures.ts";
+import { auctionGoals } from "./tables.ts";
+
+const holding = (memoryBytes: number) => assignmentOf({ resources: { cpuMillis: 100, memoryBytes, diskBytes: 0 } });
+
+it("a node counts each placement once, and notices one byte too many", () => {
+  const [bidder, things] = [new Bidder(() => undefined), { "placement/a": holding(225 * GiB) }];
+  for (let views = 0; views < 2; views++) bidder.obey({ view: { ...emptyView, things } });
+  expect(bidder.isOverbooked).toBe(false);
+  bidder.obey({ view: { ...emptyView, things: { ...things, "placement/b": holding(1) } } });
+  expect(bidder.isOverbooked).toBe(true);
+});
+
+it.each([
+  [5_000, 5_000, "reached"],
+  [5_000, 4_999, "missed"],
+  [4_000, 4_000, "not measured"],
+])("with %i asked and %i bids in time, the goal of 5,000 bids is %s", (asked, inTime, verdict) => {
+  const data = { steps: [], bidders: [{ asked, rounds: [{ ms: 200, inTime }] }] } as unknown as AuctionsData;
+  expect(auctionGoals({ ...data, overbooked: 0, placedTwice: 0, elections: 0 })[0]?.verdict).toBe(verdict);
+});
