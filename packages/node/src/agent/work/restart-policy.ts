@@ -6,6 +6,8 @@ import type { TaskRecord } from "./ports.ts";
 
 /** After so long of being ready, earlier restarts no longer count as "in a row". */
 export const steadyMs = 60_000;
+/** What doubles in place of a delay of 0. */
+const zeroDelayMs = 50;
 export const unknownExit: Exit = { code: null, signal: null, oom: false };
 
 export function afterExit(record: TaskRecord, { type, template }: Assignment, exit: Exit, now: number): TaskRecord {
@@ -30,7 +32,7 @@ export function afterExit(record: TaskRecord, { type, template }: Assignment, ex
   const inRow = readyAt !== null && now - readyAt >= steadyMs ? 0 : record.restartsInRow;
   if (attempts !== null && inRow >= attempts)
     return next("failed", `${reason}; restarts in a row have reached their cap of ${attempts}`);
-  const waitMs = Math.min(delayMaxMs, delayMs * 2 ** Math.min(inRow, 32));
+  const waitMs = Math.min(delayMaxMs, (inRow > 0 ? delayMs || zeroDelayMs : delayMs) * 2 ** Math.min(inRow, 32));
   const message = `${reason}; it restarts after ${waitMs / 1_000} s`;
   return { ...next("restarting", message, report.restarts + 1), restartsInRow: inRow + 1, startAt: now + waitMs };
 }

@@ -194,6 +194,22 @@ describe("the restart policy", () => {
     expect(node.report()).toMatchObject({ phase: "failed", restarts: 3, exit: { code: 1 } });
   });
 
+  it("backs off also when the first restart has no delay", async () => {
+    await node.show(placed({ restart: { ...restart, delayMs: 0 } }));
+    for (let exits = 0; exits < 3; exits++) {
+      node.exit(1);
+      await pass(1_000);
+    }
+    expect(node.starts).toEqual([0, 0, 1_100, 2_200]);
+  });
+
+  it("follows a run that a recovery has taken back", async () => {
+    await node.show(placed({}, { run: 2 }));
+    await node.show(placed({}, { run: 1 }));
+    await pass(60_000);
+    expect(node.report()).toMatchObject({ phase: "running", run: 1 });
+  });
+
   it("counts anew after a steady run", async () => {
     await node.show(placed({ restart }));
     for (let exits = 0; exits < 5; exits++) {

@@ -104,7 +104,7 @@ export class TaskRunner {
     if (this.#node.isBlocked(id, wanted)) return this.#tell({ message: "it waits for an earlier placement to end" });
     if (task === null || stage === "new") return this.#prepare(wanted);
     const { run, dueAt } = wanted;
-    if (run > task.run) return this.#save({ task: { ...task, run, dueAt }, restartsInRow: 0, startAt: 0 }, { run });
+    if (run !== task.run) return this.#save({ task: { ...task, run, dueAt }, restartsInRow: 0, startAt: 0 }, { run });
     if (this.#lacksLease(task)) return this.#tell({ message: "it waits for the node's lease" });
     if (boot === this.#p.boot && startAt > this.#p.clock.now()) return this.#wakeAfter(startAt - this.#p.clock.now());
     return this.#node.starts.run(() => this.#start(task));
@@ -180,7 +180,7 @@ export class TaskRunner {
     if (wanted === "stopped" || wanted === "deleted") return { why: "ordered", message: "" };
     if (this.#isFenced || this.#lacksLease(task)) return leaseLost;
     if (wanted === "as-is") return null;
-    if (wanted.run > task.run) return { why: "rerun", message: "a restart was ordered" };
+    if (wanted.run !== task.run) return { why: "rerun", message: "a restart was ordered" };
     if (eviction !== undefined) return { why: "evicted", message: eviction };
     return typeof verdict === "string" ? { why: "unhealthy", message: `its health check failed: ${verdict}` } : null;
   }
