@@ -2,6 +2,7 @@
  * `aether cluster scale`. The desired size is committed first; then this command makes it so, one node at a time, from what it finds:
  * a run that was interrupted is finished by the next one, and a run with nothing to do changes nothing.
  */
+import { agentLevelFirst } from "@aether/core/agent-protocol/endpoint";
 import { apiPaths } from "@aether/core/api/client-paths";
 import { ForgetNode } from "@aether/core/node/commands";
 import { randomUUID } from "node:crypto";
@@ -30,7 +31,7 @@ import type { Scaling } from "../provision/scaling.ts";
 import { instanceSpec, localProvider, requireJournal, withClusterLock } from "../provider/local-cluster.ts";
 import { provider } from "../provider/provider-call.ts";
 import { byNodeName, viewCluster } from "../members/members.ts";
-import { someNames } from "../provision/agents.ts";
+import { readAgents, refuseLoss, someNames } from "../provision/agents.ts";
 import { LocalAgents } from "../provision/local-agents.ts";
 import { checkAgentCount, lostText, scaleAgents, type AgentChanges } from "./scale-agents.ts";
 
@@ -108,6 +109,7 @@ function summary(name: string, total: string, { added, removed }: Changes): stri
 }
 
 async function scale(s: Scaling, call: Invocation, size: number): Promise<Changes> {
+  await refuseLosses(s, size);
   if (s.journal?.hosts !== undefined)
     s.hosts = await (await import("../hosts/scale.ts")).prepareScale(s, call, size, await presentNodes(s));
   const request = { body: { size }, idempotencyKey: randomUUID(), timeoutMs: s.withinMs };
@@ -132,6 +134,14 @@ async function scale(s: Scaling, call: Invocation, size: number): Promise<Change
   return { added, removed };
 }
 
+/** Before the size is committed, and before a drain stops anything. */
+async function refuseLosses(s: Scaling, size: number): Promise<void> {
+  const { featureLevel } = await s.connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get, { timeoutMs: s.withinMs });
+  if (featureLevel < agentLevelFirst) return;
+  const agents = await readAgents(s);
+  for (const name of beyond(await presentNodes(s), size)) refuseLoss(agents.get(name));
+}
+
 async function presentNodes(s: Scaling): Promise<readonly NodeAnswer[]> {
   const { nodes } = await s.connection.api.call<NodesAnswer>("GET", apiPaths.nodes.list, { timeoutMs: s.withinMs });
   return nodes.filter((node) => !node.left).toSorted((a, b) => byNodeName(a.name, b.name));
@@ -140,11 +150,15 @@ async function presentNodes(s: Scaling): Promise<readonly NodeAnswer[]> {
 /** Those on their way out already, then as many more as needed; a leader among them goes last. */
 async function surplus(s: Scaling, nodes: readonly NodeAnswer[], size: number): Promise<readonly string[]> {
   const leaving = nodes.filter((node) => node.duty === "shutting-down");
-  const candidates = inOrderOfRemoval(nodes.filter((node) => node.duty !== "shutting-down"));
-  const over = candidates.slice(0, Math.max(0, candidates.length - size)).map((node) => node.name);
+  const over = beyond(nodes, size);
   const { leader } = await viewCluster(s.connection, s.shell.home);
   const ordered = [...over.filter((name) => name !== leader), ...over.filter((name) => name === leader)];
   return [...leaving.map((node) => node.name), ...ordered];
+}
+
+function beyond(nodes: readonly NodeAnswer[], size: number): readonly string[] {
+  const candidates = inOrderOfRemoval(nodes.filter((node) => node.duty !== "shutting-down"));
+  return candidates.slice(0, Math.max(0, candidates.length - size)).map((node) => node.name);
 }
 
 /** Drained ones, then lost ones, which would use up what the smaller cluster can lose, then the highest names. */

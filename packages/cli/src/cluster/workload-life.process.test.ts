@@ -11,6 +11,7 @@ const start = readFileSync(join(import.meta.dirname, "../../../../fixtures/clust
 const spec = `name = "idle"
 type = "daemon"
 command = ["sleep", "600"]
+volumes = [{ name = "data", path = "data", size = "8MiB" }]
 files = [{ path = "word", content = "\${secrets:word}" }]
 `;
 const patiently = { timeout: 60_000, interval: 250 };
@@ -48,6 +49,10 @@ describe("the workloads of a local cluster", { timeout: 200_000 }, () => {
     await aether("cluster", "start");
     await expect.poll(() => aether("agent", "status", "--data-dir", dataDir("n1")), patiently).toContain("running  1 workload\n");
     expect(taskOn("n1").pid).toBe(pid);
+  });
+
+  it("keep their node from being scaled away with their volume", async () => {
+    expect((await operator.run("cluster", "scale", "--agents", "0")).stderr).toContain("only a1 has the data of idle.a1.data");
   });
 
   it("end when their node is revoked", async () => {

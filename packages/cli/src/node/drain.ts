@@ -29,7 +29,9 @@ export const run: Run = async (call, shell) => {
   connection.close();
   progress.end();
   if (evacuation.volumes.size > 0)
-    shell.err(`note: only ${name} has the data of ${[...evacuation.volumes].join(", ")}; a shutdown loses it\n`);
+    shell.err(
+      `note: only ${name} has the data of ${[...evacuation.volumes].join(", ")}; a shutdown loses it, and needs --force\n`,
+    );
   const next =
     duty === "decommissioned"
       ? `${name} is drained; next: aether node shutdown ${name}, or undrain`

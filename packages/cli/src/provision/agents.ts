@@ -8,10 +8,11 @@ import { DrainAgent, ShutDownAgent } from "@aether/core/agent/commands";
 import type { ManagedAgent, ManagedAgentsAnswer } from "@aether/core/instance/managed-agent-routes";
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { Command } from "@aether/core/kernel/command";
+import { singletonRefusal, volumeRefusal } from "@aether/core/node/holdings";
 import { makeToken } from "@aether/node/agent/keys";
 import type { ClusterAnswer, Written } from "../context/api.ts";
 import { sideBySide } from "../provider/side-by-side.ts";
-import { exit, Failure } from "../shell/failure.ts";
+import { exit, Failure, refused } from "../shell/failure.ts";
 import { waitFor } from "../shell/wait.ts";
 import type { Scaling } from "./scaling.ts";
 
@@ -90,12 +91,21 @@ export async function retireAgents(w: AgentWork, names: readonly string[], reaso
   await untilNone(w, "the agents have left", hint, async () => {
     const rows = await readAgents(w);
     const present = names.flatMap((name) => rows.get(name) ?? []);
+    present.forEach(refuseLoss);
     await sideBySide(
       present.flatMap((row) => stepOut(row, reason)),
       (command) => submitCommand(w, command).catch(ignoreOvertaken),
     );
     return present.map(({ name, duty }) => `${name} to ${duty === "on-duty" || duty === "draining" ? "drain" : "leave"}`);
   });
+}
+
+/** Throws if removing its node would delete a volume, or could let a singleton run twice. */
+export function refuseLoss(agent: ManagedAgent | undefined): void {
+  if (agent?.standing !== "active" || agent.duty === "shutting-down") return;
+  const { name, volumes, contact, hasSingleton } = agent;
+  const refusal = volumeRefusal(name, volumes) ?? (contact === "lost" && hasSingleton ? singletonRefusal(name) : null);
+  if (refusal !== null) throw refused(refusal);
 }
 
 function stepOut({ name, standing, duty, contact }: ManagedAgent, reason: string): readonly Command[] {

@@ -20,6 +20,7 @@ import {
   absentAgents,
   ignoreOvertaken,
   readAgents,
+  refuseLoss,
   retireAgents,
   someNames,
   submitCommand,
@@ -58,6 +59,8 @@ export class LocalAgents implements AgentProvisioner {
     if (before.length + this.#members.length === 0) return [];
     const restarted = await this.startStopped();
     const unwanted = before.map(({ name }) => name).filter((name) => isMemberName(name) && !this.#members.includes(name));
+    // Otherwise they are the agents of members that are gone.
+    if (this.#members.length === 0) for (const name of unwanted) refuseLoss((await readAgents(this.#w)).get(name));
     // No drain: the duty of a member's agent follows the member's, which would undo it.
     const reason = "its member is to have no agent";
     for (const name of unwanted)

@@ -5,6 +5,7 @@ import { reject, type Command, type Decide, type Decision } from "../kernel/comm
 import type { DomainEvent } from "../kernel/event.ts";
 import { isNewer } from "../kernel/view.ts";
 import type { World } from "../kernel/world.ts";
+import { volumeRefusal, volumesOn } from "../node/holdings.ts";
 import { members } from "../node/state.ts";
 import { contactEvent, dutyWord } from "../node/transitions.ts";
 import * as commands from "./commands.ts";
@@ -72,13 +73,15 @@ export const agentRules = [
     }),
   ),
   commands.ShutDownAgent.decidedBy(
-    withRow((row, { id, force = false, reason = "" }) => {
+    withRow((row, { id, force = false, reason = "" }, world) => {
       if (row.duty === "shutting-down") return nothing;
       if (force && reason.trim() === "")
         return reject("invalid", `node ${id}: a forced shutdown needs a reason`, "say why: it stays in the history");
       const isActive = standingOf(row) === "active";
       if (isActive && !force && row.duty !== "decommissioned")
         return illegal(id, row, `drain it first: aether node drain ${id}; or add --force --reason TEXT`);
+      const refusal = isActive && !force ? volumeRefusal(id, volumesOn(world, id)) : null;
+      if (refusal !== null) return refusal;
       const started = events.AgentShutdownStarted.of(id, { forced: force, reason });
       return {
         events: isActive && row.contact !== "lost" ? [started] : [started, events.AgentLeft.of(id, { confirmed: false })],

@@ -5,6 +5,7 @@ import { AgentTokenUsed } from "../agent-token/events.ts";
 import { tokens } from "../agent-token/state.ts";
 import { reject, type Rejection } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
+import { hasSingleton, singletonRefusal, volumeRefusal, volumesOn } from "../node/holdings.ts";
 import { members } from "../node/state.ts";
 import { JoinAgent, ScaleAgents } from "./commands.ts";
 import { AgentExpected, AgentJoined } from "./events.ts";
@@ -46,7 +47,15 @@ export const joinRules = [
   ScaleAgents.decidedBy((world, { count }) => {
     const all = world
       .by(agents, "managed", "staying")
-      .toSorted((a, b) => worth(b.row) - worth(a.row) || a.id.length - b.id.length);
+      .map(({ id, row }) => ({ id, row, data: volumesOn(world, id) }))
+      .toSorted(
+        (a, b) => Math.sign(b.data.length) - Math.sign(a.data.length) || worth(b.row) - worth(a.row) || a.id.length - b.id.length,
+      );
+    for (const { id, row, data } of all.slice(count)) {
+      const refusal =
+        volumeRefusal(id, data) ?? (row.contact === "lost" && hasSingleton(world, id) ? singletonRefusal(id) : null);
+      if (refusal !== null) return refusal;
+    }
     const fresh = freshNames(world, count - all.length);
     const answer: ScaleAgentsAnswer = {
       count,

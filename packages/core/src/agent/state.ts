@@ -54,6 +54,9 @@ export const dueOf = ({ duty, since, left }: AgentRow): number | null =>
 /** Whether the leader listens for it. Also for one that is revoked or was thrown out: `lost` says that its lease is over. */
 export const isJudged = ({ key, vacated }: AgentRow): boolean => key !== null && !vacated;
 
+/** It has left, and holds no lease any more. */
+export const isGone = ({ left, vacated, contact }: AgentRow): boolean => left && (vacated || contact === "lost");
+
 /** The generation in which it has said all that runs on it, or 0. */
 export const reportedIn = ({ report }: Pick<AgentRow, "report">): number =>
   report === null || report.state.partial ? 0 : report.stamp.epoch.generation;
@@ -79,7 +82,7 @@ export const agents: Table<AgentRow, "standing" | "contact" | "generation" | "ma
     bay: ({ profile: { labels } }) => (labels["chassis"] === undefined ? [] : [`${labels["chassis"]}/${Number(labels["slot"])}`]),
     has: (row) => [
       ...(row.evacuating ? ["evacuation"] : []),
-      ...(!row.left && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),
+      ...(!isGone(row) && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),
     ],
   },
   due: dueOf,

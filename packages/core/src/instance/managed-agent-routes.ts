@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { consistency, Count, named } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
+import { hasSingleton, volumesOn } from "../node/holdings.ts";
 import { contacts, duties } from "../node/transitions.ts";
 import { agents, standingOf } from "../agent/state.ts";
 import { releasedAgentMachines } from "./state.ts";
@@ -12,6 +13,8 @@ const ManagedAgent = Schema.Struct({
   duty: Schema.Literals(duties),
   contact: Schema.Literals(contacts),
   reason: Schema.String,
+  volumes: Schema.Array(Schema.String),
+  hasSingleton: Schema.Boolean,
 });
 export type ManagedAgent = typeof ManagedAgent.Type;
 
@@ -45,6 +48,8 @@ export const managedAgentRoutes = routeGroup("managedAgents", "Agents that the c
           duty: row.duty,
           contact: row.contact,
           reason: row.reason,
+          volumes: volumesOn(world, id),
+          hasSingleton: hasSingleton(world, id),
         }));
       const active = shown.filter(({ standing }) => standing === "active");
       return {

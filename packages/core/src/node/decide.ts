@@ -6,6 +6,7 @@ import { theCluster } from "../cluster/state.ts";
 import { MemberMinted } from "../cluster/events.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
+import { volumeRefusal, volumesOn } from "./holdings.ts";
 import { quorumWithout } from "./quorum.ts";
 import { hasJoined, joinedMembers, members, type NodeRow } from "./state.ts";
 import { contactEvent, dutyAfter, dutyWord, type Duty } from "./transitions.ts";
@@ -167,6 +168,8 @@ export function decideShutDown(world: World, command: typeof commands.ShutDownNo
   if (force && reason.trim() === "") {
     return reject("invalid", `node ${row.name}: a forced shutdown needs a reason`, "say why: it stays in the history");
   }
+  const loss = force ? null : volumeRefusal(row.name, volumesOn(world, row.name));
+  if (loss !== null) return loss;
   if (!force && row.duty !== "decommissioned") {
     return illegal(row, "NodeShutdownStarted", `drain it first: aether node drain ${row.name}; or use force and a reason`);
   }

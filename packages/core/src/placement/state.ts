@@ -23,13 +23,14 @@ export type Placement = Stored<PlacementRow>;
 /** It is wanted running. */
 export const isActive = ({ ended, stop }: PlacementRow): boolean => ended === null && stop === null;
 
-export const placements: Table<PlacementRow, "workload" | "view" | "node" | "port" | "preempted" | "tenant"> = {
+export const placements: Table<PlacementRow, "workload" | "view" | "node" | "exclusive" | "port" | "preempted" | "tenant"> = {
   name: "placement",
   indexes: {
     workload: (row) => [row.workload],
     view: (row) => [row.node],
     node: (row) => (row.ended === null ? [row.node] : []),
     preempted: (row) => (row.ended === null && row.stop === "preempted" ? [row.node] : []),
+    exclusive: (row) => (row.ended === null && row.exclusive === true && row.workloadType !== "daemon" ? [row.node] : []),
     port: ({ ended, node, ports = [] }) => (ended === null ? ports.map((port) => `${node}:${port}`) : []),
     tenant: (row) => (row.tenant !== undefined && isActive(row) ? [row.tenant] : []),
   },

@@ -1,5 +1,5 @@
 /** What the rows say of a node: whether it may take a workload, and what has become of its placements. */
-import { agents, standingOf, type AgentRow } from "../agent/state.ts";
+import { agents, isGone, standingOf, type AgentRow } from "../agent/state.ts";
 import type { World } from "../kernel/world.ts";
 import type { PlacementRow } from "../placement/state.ts";
 import { hasLabels, poolOf } from "../pool/state.ts";
@@ -37,6 +37,6 @@ export function presenceOf(world: World, { node, incarnation }: PlacementRow): "
   const row = world.get(agents, node)?.row;
   if (row === undefined) return "gone";
   if (row.incarnation !== incarnation) return row.handover === null ? "gone" : "lost";
-  if (row.left) return row.vacated || row.contact === "lost" ? "gone" : "lost";
+  if (row.left) return isGone(row) ? "gone" : "lost";
   return row.revoked || row.contact === "lost" ? "lost" : "present";
 }

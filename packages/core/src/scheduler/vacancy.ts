@@ -32,7 +32,7 @@ const straysMax = 100;
 /** Null: a node in contact is stopping the placement before, and its receipt will follow. */
 export function vacancyOf(
   world: World,
-  { id, row: { spec, run } }: Workload,
+  { id, row: { spec, run, revision } }: Workload,
   instance: Instance,
   now: number,
 ): Vacancy | Obstacle | null {
@@ -47,8 +47,8 @@ export function vacancyOf(
   if (stray !== undefined) return { reason: "stray", detail: unprovenText(name, stray) };
 
   // A move that fails is repeated as slowly as a refusal.
-  const isRefusal = ({ ended, retired, run: its }: PlacementRow): boolean =>
-    its === run && (ended === "refused" || (retired && active.length > 0));
+  const isRefusal = (row: PlacementRow): boolean =>
+    row.run === run && row.revision === revision && (row.ended === "refused" || (row.retired && active.length > 0));
   const refusals = last !== undefined && isRefusal(last.row) ? (last.row.refusals ?? 0) + 1 : 0;
   const until = (last?.row.since ?? 0) + Math.min(refusedMsMax, refusedMs * 2 ** (refusals - refusalsAtOnce));
   if (refusals >= refusalsAtOnce && now < until)
@@ -65,6 +65,9 @@ export function vacancyOf(
     const why = candidate === undefined ? "gone" : ineligibility(candidate, spec.constraints);
     if (volume.row.wanted === "deleted")
       return { reason: "volume", detail: `${volume.id} is being deleted on ${volume.row.node}` };
+    // A restore can bring back a spec from before the volume was made anew.
+    if (spec.template.volumes.some((asked) => volume.id === `${name}.${asked.name}` && asked.driver !== volume.row.driver))
+      return { reason: "volume", detail: `${volume.id} has the driver ${volume.row.driver}, and the spec names another` };
     if (why !== null || volume.row.node !== node)
       return {
         reason: "volume",

@@ -10,11 +10,12 @@ export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index"
 
 const disk = ({ sizeBytes }: VolumeRow) => ({ diskBytes: sizeBytes });
 
-export const volumes: Table<VolumeRow, "workload" | "node" | "tenant"> = {
+export const volumes: Table<VolumeRow, "workload" | "node" | "kept" | "tenant"> = {
   name: "volume",
   indexes: {
     workload: (_row, id) => id.split(".", 1),
     node: ({ node }) => [node],
+    kept: ({ node, wanted }) => (wanted === "kept" ? [node] : []),
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
   },
   sums: { node: disk, tenant: disk },

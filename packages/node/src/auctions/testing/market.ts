@@ -73,7 +73,7 @@ export class Market {
 
   join(name: string, changes: Partial<Offer> = {}, profile: Partial<Profile> = {}): Box {
     const hash = this.#bits().repeat(2);
-    this.must("CreateAgentToken", hash.slice(0, 12), { hash, ...profile });
+    this.must("CreateAgentToken", hash.slice(0, 12), { hash, name, ...profile });
     this.must("JoinAgent", name, { hash, key: hash, address: "192.0.2.7" }, leader);
     this.reportAgent(name);
     this.#boxes.set(name, { offer: { ...offer, ...changes }, lacks: {}, silent: false, forges: {}, reports: {} });

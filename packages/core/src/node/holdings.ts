@@ -1,0 +1,26 @@
+/** What a node's removal would put at risk. The tables are given by name, because their nouns build on nodes. */
+import { reject, type Rejection } from "../kernel/command.ts";
+import type { World } from "../kernel/world.ts";
+
+export const volumesOn = (world: World, node: string): readonly string[] =>
+  world.count("volume") === 0 ? [] : world.by("volume", "kept", node).map(({ id }) => id);
+
+/** Whether it has an instance that must not start elsewhere while it may still run here. */
+export const hasSingleton = (world: World, node: string): boolean => world.countBy("placement", "exclusive", node) > 0;
+
+/** Why a node with these volumes is removed only by force, or null. */
+export function volumeRefusal(node: string, [first, ...more]: readonly string[]): Rejection | null {
+  if (first === undefined) return null;
+  return reject(
+    "conflict",
+    `only ${node} has the data of ${first}${more.length > 0 ? ` and ${more.length} more` : ""}`,
+    `copy what you need and delete the volumes, or give the data up: aether node shutdown ${node} --force --reason TEXT`,
+  );
+}
+
+export const singletonRefusal = (node: string): Rejection =>
+  reject(
+    "conflict",
+    `${node} is lost, and may still run a singleton`,
+    `if that box is off for good: aether node shutdown ${node} --force --reason TEXT`,
+  );

@@ -1,0 +1,71 @@
+/** What the removal of a node must not do to volumes and singletons. */
+import { agents } from "@aether/core/agent/state";
+import { memberOf } from "@aether/core/testing/rules-bench";
+import { GiB, specOf } from "@aether/core/workload-spec/testing/specs";
+import { workloadBackup } from "@aether/core/workload/restore";
+import { workloads } from "@aether/core/workload/state";
+import { expect, it } from "vitest";
+import { Market } from "./testing/market.ts";
+
+const volume = { name: "data", path: "data", sizeBytes: GiB, driver: "folder" } as const;
+
+/** The provider has made a1 and a2, and db runs on a2. */
+async function scaledTo2(template: Parameters<typeof specOf>[1]): Promise<Market> {
+  const m = new Market();
+  m.must("ScaleAgents", "test", { count: 2 });
+  m.join("a2");
+  await m.run("db", {}, template);
+  m.join("a1");
+  return m;
+}
+
+it("scaling down spares the nodes that hold volumes", async () => {
+  const m = await scaledTo2({ volumes: [volume] });
+  expect(m.try({ type: "ScaleAgents", id: "test", count: 1 })).toMatchObject({ answer: { surplus: ["a1"] } });
+  expect(() => m.must("ScaleAgents", "test", { count: 0 })).toThrow("only a2 has the data of db.0.data");
+});
+
+it("scaling down does not give up a lost node that may run a singleton", async () => {
+  const m = await scaledTo2({ singleton: true });
+  m.must("ScaleAgents", "test", { count: 0 });
+  await m.contact("a2", "lost");
+  expect(() => m.must("ScaleAgents", "test", { count: 1 })).toThrow("a2 is lost, and may still run a singleton");
+});
+
+it("a drained node with a volume is shut down only by force, or when the volume is deleted", async () => {
+  const m = await scaledTo2({ volumes: [volume] });
+  await m.order("DrainAgent", "a2");
+  m.reportAgent("a2", { obeys: m.world.get(agents, "a2")?.row.since.index });
+  expect(() => m.must("ShutDownAgent", "a2")).toThrow("only a2 has the data");
+  m.must("DeleteVolume", "db.0.data");
+  await m.order("ShutDownAgent", "a2");
+});
+
+it("nor is a member shut down whose agent has a volume", async () => {
+  const m = new Market("n1");
+  await m.run("db", {}, { volumes: [volume] });
+  expect(() => m.must("ShutDownNode", "n1")).toThrow("only n1 has the data");
+});
+
+it("a singleton waits for its stray on a node that was thrown out, until that node's lease is over", async () => {
+  const m = new Market("a1", "a2");
+  m.reportAgent("a1", { running: 1, strays: ["placement/db.0.12345678"] });
+  await m.run("db", {}, { singleton: true });
+  m.must("ShutDownAgent", "a1", { force: true, reason: "cut off" });
+  await m.pass(10_000);
+  m.must("ExpireAgent", "a1", {}, memberOf("n1"));
+  await m.pass();
+  expect(m.where("db")).toEqual([]);
+  await m.contact("a1", "lost");
+  expect(m.where("db")).toEqual(["a2 running"]);
+});
+
+it("a restored spec with another driver does not start on an empty volume beside the data", async () => {
+  const m = await scaledTo2({ volumes: [{ ...volume, driver: "zfs" }] });
+  const wanted = { spec: specOf({}, { volumes: [volume] }), state: "running" };
+  const events = workloadBackup.restore("db", m.world.get(workloads, "db")?.row, wanted);
+  if (typeof events === "string") throw new Error(events);
+  m.apply(events);
+  await m.pass();
+  expect(m.why("db")).toEqual(["volume: db.0.data has the driver zfs, and the spec names another"]);
+});
