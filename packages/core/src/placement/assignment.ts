@@ -9,9 +9,10 @@ export interface Assignment {
   /** "0", "1", …; the node's name for a daemon. `workload.slot` names the instance, wherever it runs. */
   readonly slot: string;
   readonly type: "service" | "daemon" | "job";
-  /** Of the entry that placed it. A later placement of the instance has a higher one. */
+  /** The epoch of the entry that placed it. A later placement of the instance has a higher one. */
+  readonly generation: number;
   readonly index: number;
-  /** When it rises, the node restarts the instance in place. */
+  /** When it changes, the node restarts the instance in place. */
   readonly run: number;
   /** The due time that a scheduled job runs for, Unix milliseconds. */
   readonly dueAt: number | null;

@@ -24,6 +24,8 @@ export const PlacementMade = defineEvent({
     run: Index,
     workloadType: WorkloadType,
     reservation: Schema.Struct({ ...Resources.fields, balloonBytes: Index, units: Index }),
+    /** Default 1. */
+    generation: optional(Index),
     /** Fixed ports of the node, such as "80/tcp". */
     ports: optional(Schema.Array(Schema.String)),
     exclusive: optional(Schema.Literal(true)),

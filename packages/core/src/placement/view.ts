@@ -9,7 +9,7 @@ export const placementView: NounView<PlacementRow> = {
   to: { index: "view" },
   render: (row, _level, world): PlacementView | undefined => {
     if (world.get(agents, row.node)?.row.incarnation !== row.incarnation) return undefined;
-    const { workload, slot, run, reservation, dueAt = null, tenant = null, vlan = null } = row;
+    const { workload, slot, run, reservation, generation = 1, dueAt = null, tenant = null, vlan = null } = row;
     const owner = world.get(workloads, workload)?.row;
     const template = owner && templateAt(owner, row.revision);
     if (row.ended !== null || template === undefined) return { wanted: "ended" };
@@ -19,6 +19,7 @@ export const placementView: NounView<PlacementRow> = {
       workload,
       slot,
       type: row.workloadType,
+      generation,
       index: row.placed.index,
       run,
       dueAt,

@@ -5,6 +5,7 @@ import { bidOrder, keepBest } from "../auction/rank.ts";
 import { Tallies, type Reason } from "../auction/reasons.ts";
 import { bidVersion, plus, type Reservation } from "../bid/protocol.ts";
 import { scoreOf } from "../bid/score.ts";
+import { currentGeneration } from "../generation/state.ts";
 import { PlacementMade } from "../placement/events.ts";
 import { placementId, type Placement } from "../placement/state.ts";
 import type { Pool } from "../pool/events.ts";
@@ -183,6 +184,7 @@ export class WorkloadAuction {
   #award(id: string, n: number, vacancy: Vacancy, { name: node, incarnation }: Bidder): void {
     const [{ revision, run, dueAt }, { serial, refusals }, { tenant, type }] = [this.#workload.row, vacancy, this.#spec];
     const vlan = tenant === undefined ? null : (this.#batch.world.get(tenants, tenant)?.row.vlan ?? null);
+    const generation = currentGeneration(this.#batch.world)?.generation ?? 1;
     const lost = this.#lostOf(vacancy);
     if (lost !== undefined) this.#batch.stop(lost, { reason: "replaced" });
     for (const volume of this.#newVolumes(vacancy))
@@ -199,6 +201,7 @@ export class WorkloadAuction {
         run,
         workloadType: type,
         reservation: this.#reservation,
+        ...(generation > 1 && { generation }),
         ...(this.#ports.length > 0 && { ports: this.#ports }),
         ...(isExclusive(this.#spec) && { exclusive: true }),
         ...(refusals > 0 && { refusals }),

@@ -1,6 +1,6 @@
 /** The rules of a spec that span fields. The leader checks them, whatever client sent the spec. */
 import { parseSecretReference } from "../config/references.ts";
-import { portKey } from "./needs.ts";
+import { needsOf, portKey } from "./needs.ts";
 import { nextDueTime } from "./schedule.ts";
 import { specBytesMax, type Template, type WorkloadSpec } from "./spec.ts";
 
@@ -14,13 +14,15 @@ type Faults = Iterable<SpecFault>;
 
 /** A node that loses its lease has 10 s to end its singletons. */
 const singletonGraceMsMax = 8_000;
+/** A bid names the needs that its node lacks, of a whole batch, in one frame. */
+const [needsMax, needBytesMax] = [200, 1_100];
 
 export const jsonBytes = (value: unknown): number => Buffer.byteLength(JSON.stringify(value));
 
 export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
   if (jsonBytes(spec) > specBytesMax)
     return [fault([], `the spec has more than ${specBytesMax / 1024} KiB`, "move large files into an artifact")];
-  const rules = [kindFaults, machineFaults, portFaults, pathFaults, textFaults, healthFaults, timeFaults];
+  const rules = [kindFaults, machineFaults, portFaults, pathFaults, textFaults, healthFaults, timeFaults, needFaults];
   const ofTemplate = rules.flatMap((rule) => [...rule(spec.template)]);
   return [...typeFaults(spec), ...ofTemplate.map(({ path, message, hint }) => fault(["template", ...path], message, hint))];
 }
@@ -177,4 +179,16 @@ function* timeFaults({ singleton, stop, restart }: Template): Faults {
   }
   if (restart.delayMs > restart.delayMaxMs)
     yield fault(["restart", "delayMaxMs"], "the longest delay is shorter than the first", "raise it");
+}
+
+function* needFaults(template: Template): Faults {
+  const needs = needsOf(template, undefined);
+  if (needs.length > needsMax)
+    yield fault(
+      [],
+      `there are too many secrets, ports and mounts: at most ${needsMax} together`,
+      "put several values into one secret",
+    );
+  if (needs.some((need) => jsonBytes(need) > needBytesMax))
+    yield fault([], "the path of a program, secret or mount is too long", "keep it within 1 KiB");
 }

@@ -161,6 +161,14 @@ describe("a job", () => {
 });
 
 describe("a refusal", () => {
+  it("does not hold up a scheduled job whose template was corrected", async () => {
+    m.box("a1").reports = { phase: "refused" };
+    await m.run("tick", everyMinute);
+    await m.pass(600_000);
+    m.box("a1").reports = {};
+    expect(await m.run("tick", everyMinute, { command: ["true"] })).toMatchObject({ state: "running" });
+  });
+
   it("sends the instance to another node", async () => {
     m.box("a1").reports = { phase: "refused", message: "no space left" };
     await m.run("web");
@@ -230,4 +238,17 @@ it("only its own node reports on a placement", async () => {
   const [placement] = m.world.all(placements);
   const answer = m.receipt("a2", "ReportPlacement", placement?.id ?? "", { ...placement?.row.report?.state, phase: "stopped" });
   expect(answer).toMatchObject({ rejection: { reason: "forbidden" } });
+});
+
+it("a placement's epoch names its generation, because indexes repeat after a recovery", async () => {
+  await m.run("web");
+  m.apply([GenerationBegun.of("current", { generation: 7, clusterId }), GenerationSettled.of("current", { abandoned: 1 })]);
+  await m.run("web", { replicas: 2 });
+  expect(views()).toMatchObject([{ generation: 1 }, { generation: 7 }]);
+});
+
+it("a spec cannot make the bids of its whole batch too large to send", () => {
+  const content = Array.from({ length: 3_000 }, (_, n) => `\${secrets:s${n}}`).join("");
+  expect(() => m.declare("web", {}, { files: [{ path: "all", content, mode: 0o600 }] })).toThrow("too many");
+  expect(() => m.declare("web", {}, { command: ["x".repeat(5_000)] })).toThrow("too long");
 });

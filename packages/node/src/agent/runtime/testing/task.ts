@@ -17,6 +17,7 @@ export const assignmentOf = (template: Partial<Template> = {}, changes: Partial<
   workload: "web",
   slot: "0",
   type: "service",
+  generation: 1,
   index: 1,
   run: 1,
   dueAt: null,
