@@ -135,6 +135,9 @@ it.skipIf(whyNoSmallDisk() !== null)(
     expect(await aether(`artifact upload ${file.path}`)).toMatch(/to n2, n3\n$/);
     disks[0]?.empty();
     await expect.poll(() => file.isAt(file.on("n1")), patiently).toBe(true);
+    for (const disk of disks) disk.fill(0);
+    for (const node of ["n1", "n2"]) rmSync(file.on(node));
+    expect(await aether("node shutdown n3", exit.rejected)).toContain("only n3 holds artifact");
     await aether("artifact delete large:1.0");
   },
 );

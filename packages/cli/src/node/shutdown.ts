@@ -1,6 +1,7 @@
 import { seconds } from "effect/Duration";
 import { clusterLabels } from "@aether/cloud/labels";
 import { apiPaths } from "@aether/core/api/client-paths";
+import { shortDigest } from "@aether/core/artifact/names";
 import { readJournal, writeJournal, type Journal } from "../home/journal.ts";
 import { contextFor } from "../provision/identity.ts";
 import { caFile } from "../identity/pki.ts";
@@ -56,8 +57,23 @@ export interface ShutdownOptions {
   readonly say: (text: string) => void;
 }
 
-const beginShutdown = (api: Api, name: string, options: ShutdownOptions): Promise<Written> =>
-  askDuty(api, name, "shutdown", { force: options.force, reason: options.reason });
+async function beginShutdown(api: Api, name: string, options: ShutdownOptions): Promise<Written> {
+  if (!options.force) await refuseLastCopies(api, name);
+  return askDuty(api, name, "shutdown", { force: options.force, reason: options.reason });
+}
+
+/** The log does not say who holds an artifact's bytes, so no rule can check this. Earlier releases lack the route. */
+async function refuseLastCopies(api: Api, name: string): Promise<void> {
+  const last = await api
+    .call<{ readonly digests: readonly string[] }>("GET", apiPaths.artifacts.onlyOn(name))
+    .catch((error: unknown) => {
+      if (!(error instanceof Failure) || error.code !== exit.notFound) throw error;
+    });
+  const [first] = last?.digests.map(shortDigest) ?? [];
+  if (first === undefined) return;
+  const hint = `run this again when another member has fetched it; see: aether artifact show ${first}`;
+  throw new Failure(exit.rejected, `only ${name} holds artifact ${first}`, hint);
+}
 
 /** On a terminal a refusal that force overrides is a question: whether, and why. */
 async function beginOrForce(api: Api, shell: Shell, name: string, options: ShutdownOptions): Promise<void> {

@@ -97,6 +97,7 @@ export const apiPaths = {
     get: (reference: string) => `/v1/artifacts/${encode(reference)}`,
     remove: (reference: string) => `/v1/artifacts/${encode(reference)}`,
     copies: (digest: string) => `/v1/artifacts/${encode(digest)}/copies`,
+    onlyOn: (name: string) => `/v1/nodes/${encode(name)}/last-copies`,
     upload: (digest: string) => `/v1/artifacts/${encode(digest)}/upload`,
     append: (digest: string) => `/v1/artifacts/${encode(digest)}/bytes`,
     download: (digest: string) => `/v1/artifacts/${encode(digest)}/bytes`,

@@ -103,6 +103,14 @@ export const artifactRoutes = routeGroup("artifacts", "Files that workloads run 
     params: byDigest,
     success: Schema.Struct({ copies: Schema.Array(Copy) }),
   }),
+  onlyOn: route({
+    method: "GET",
+    path: "/v1/nodes/{name}/last-copies",
+    roles: ["operator"],
+    summary: "The artifacts that this node holds, and no other member that answers",
+    params: { name: Schema.String },
+    success: Schema.Struct({ digests: Names }),
+  }),
   upload: route({
     method: "POST",
     path: "/v1/artifacts/{digest}/upload",

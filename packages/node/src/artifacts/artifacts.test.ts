@@ -87,16 +87,20 @@ it("a member keeps what a row or a kept backup names, and everything while it ca
   const head = git("rev-parse HEAD");
   const world = new MemoryWorld(registry.nouns);
   world.put("artifact", { id: inRow, version: 1, index: 1, at: 1, row });
+  const service = { parts: {} as ArtifactParts, folder, signal, backedUp: new Map<string, number>() };
   const heldAfter = async (commit: string, barrier: number | Rejection = 1): Promise<Set<string>> => {
     world.put("backup", { id: "home", version: 1, index: 1, at: 1, row: { last: { commit }, open: null } });
     const parts = { store: { world }, gateway: { barrier: async () => barrier }, backups: () => ({ dir: join(dir, ".git") }) };
-    for (const asOf of [0, collectMs])
-      await collectGarbage({ parts: parts as unknown as ArtifactParts, folder, signal, backedUp: new Map() }, asOf);
+    await collectGarbage(Object.assign(service, { parts }), 0);
+    const { backedUp } = service;
+    await collectGarbage(service, collectMs);
+    expect(service.backedUp, "unchanged backups are not read again").toBe(backedUp);
     return new Set(await folder.held());
   };
   expect((await heldAfter(head, reject("no_leader", ""))).size).toBe(3);
   expect((await heldAfter("f".repeat(40))).size).toBe(3);
   expect(await heldAfter(head)).toEqual(new Set([inRow, inBackup]));
   writeFileSync(join(dir, ".git/shallow"), `${head}\n`);
-  expect(await heldAfter(head)).toEqual(new Set([inRow]));
+  git("commit --allow-empty -m later");
+  expect(await heldAfter(git("rev-parse HEAD"))).toEqual(new Set([inRow]));
 });

@@ -64,7 +64,7 @@ const upkeep = (service: ArtifactService): NodeController => ({
 
 /** Deletes nothing unless it knows all that rows and backups name. */
 export async function collectGarbage(
-  service: Pick<ArtifactService, "parts" | "folder" | "signal" | "backedUp">,
+  service: Pick<ArtifactService, "parts" | "folder" | "signal" | "backedUp" | "backedUpTo">,
   asOf = performance.now(),
 ): Promise<void> {
   const { parts, folder, signal } = service;
@@ -74,7 +74,8 @@ export async function collectGarbage(
   if (last !== null) {
     const repository = await Repository.open(parts.backups().dir);
     const head = await repository.head();
-    service.backedUp = await artifactsInBackups(repository, signal);
+    if (service.backedUpTo !== head) service.backedUp = await artifactsInBackups(repository, signal);
+    service.backedUpTo = head;
     if (head !== last.commit) return;
   }
   if (open !== null) return;

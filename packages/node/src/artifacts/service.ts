@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { Copy, RemoteCopy } from "@aether/core/artifact/routes";
 import { parseAddress } from "@aether/core/kernel/address";
+import { artifacts } from "@aether/core/artifact/state";
 import { joinedMembers, type JoinedMember } from "@aether/core/node/state";
 import type { Remote } from "@aether/store/git/remote";
 import { ArtifactFolder, type ArtifactSource } from "../agent/artifact-folder.ts";
@@ -42,6 +43,8 @@ export class ArtifactService {
   remoteCopy: ((digest: string) => RemoteCopy | undefined) | undefined;
   /** Sizes by digest of what the backups named when they were last read. */
   backedUp: ReadonlyMap<string, number> = new Map();
+  /** Their newest commit then. */
+  backedUpTo?: string | null;
   readonly #stopping = new AbortController();
   readonly #http: PeerHttp;
   readonly #downloads: Agent;
@@ -119,12 +122,16 @@ export class ArtifactService {
   }
 
   /** The digests of which a member that answers has a file. */
-  async heldAnywhere(): Promise<ReadonlySet<string>> {
-    const others = this.#others().map(async ({ address }) => {
-      const reply = await this.#http.ask("GET", address, apiPaths.artifacts.held, askMs);
-      return reply.ok && reply.status === 200 ? (reply.body as { readonly digests: readonly string[] }).digests : [];
-    });
-    return new Set((await Promise.all([this.folder.held(), ...others])).flat());
+  heldAnywhere(): Promise<ReadonlySet<string>> {
+    return this.#heldBy(() => true);
+  }
+
+  /** The artifacts of the rows that would be lost with this node. */
+  async onlyOn(node: string): Promise<readonly string[]> {
+    const { world } = this.parts.store;
+    if (world.count(artifacts) === 0) return [];
+    const [there, elsewhere] = await Promise.all([this.#heldBy((name) => name === node), this.#heldBy((name) => name !== node)]);
+    return [...there].filter((digest) => !elsewhere.has(digest) && world.get(artifacts, digest) !== undefined);
   }
 
   /** After the file was served: a reader that found it damaged cannot say so. */
@@ -132,6 +139,15 @@ export class ArtifactService {
     this.folder
       .exclusive(digest, () => this.#isSound(digest, servedVerifiedMs))
       .catch(({ message }: Error) => this.signal.aborted || this.parts.log.warn("artifact-unreadable", { digest, why: message }));
+  }
+
+  async #heldBy(isAsked: (member: string) => boolean): Promise<ReadonlySet<string>> {
+    const others = this.#others().map(async ({ name, address }) => {
+      if (!isAsked(name)) return [];
+      const reply = await this.#http.ask("GET", address, apiPaths.artifacts.held, askMs);
+      return reply.ok && reply.status === 200 ? (reply.body as { readonly digests: readonly string[] }).digests : [];
+    });
+    return new Set((await Promise.all(isAsked(this.parts.node) ? [this.folder.held(), ...others] : others)).flat());
   }
 
   async #isSound(digest: string, ageMs?: number): Promise<boolean> {

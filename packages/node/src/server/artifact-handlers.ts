@@ -25,6 +25,7 @@ export const artifactHandlers: readonly Handler<ArtifactService>[] = [
     const row = service.parts.store.world.get(artifacts, digest)?.row;
     return row === undefined ? noArtifact(digest) : { copies: await service.holdEverywhere(digest, row.bytes) };
   }),
+  handle(routes.onlyOn, async (service, { params }) => ({ digests: await service.onlyOn(params.name) })),
   handle(routes.held, async ({ folder }) => ({ digests: await folder.held() })),
   handle(routes.hold, (service, { params, payload, caller }) => service.hold(params.digest, payload.bytes, caller.name)),
 ];
