@@ -28,18 +28,24 @@ async function aether(...words: readonly string[]): Promise<string> {
   return stdout;
 }
 
+/** An emulated agent joins slowly, and may bid too late. */
+const untilDone = (...words: readonly string[]): Promise<string> =>
+  waitFor<string>({ what: words.join(" "), withinMs: 400_000, everyMs: 10_000 }, () =>
+    aether(...words).then(
+      (ready) => ({ ready }),
+      () => ({ waiting: "it has failed" }),
+    ),
+  );
+
 async function exercise(guest: Guest, settings: string): Promise<void> {
   const startAgent = () =>
     guest.run(
       `${settings} ${asUser} setsid node aetherd.mjs agent --data-dir /home/user/agent >>agent.log 2>&1 & echo $! >agent.pid`,
     );
-  const until = (what: string, holds: () => Promise<boolean>) =>
-    waitFor({ what, withinMs: 200_000, everyMs: 3_000 }, async () =>
-      (await holds()) ? { ready: true } : { waiting: "not yet" },
-    );
   await guest.run("truncate -s 256M /tmp/lvm; vgcreate data $(losetup --find --show /tmp/lvm)");
   await startAgent();
-  const url = (await aether("run", spec)).match(/http:\S+/g)?.at(-1);
+  await guest.run("until grep -q 'info joined' agent.log; do sleep 2; done");
+  const url = (await untilDone("run", spec)).match(/http:\S+/g)?.at(-1);
   assert.match(await guest.run(`wget -qO- ${url}`), /Hello from a container/);
   assert.match(await aether("logs", "container"), /response:200/);
   await aether("exec", "container", "--", "touch", "/tmp/same");
@@ -47,22 +53,16 @@ async function exercise(guest: Guest, settings: string): Promise<void> {
   await guest.run("kill -9 $(cat agent.pid); sleep 1");
   assert.match(await guest.run(`wget -qO- ${url}`), /Hello from a container/);
   await startAgent();
-  await until(
-    "the container is found again",
-    async () => (await operator.run("exec", "container", "--", "ls", "/tmp/same")).code === 0,
-  );
+  await untilDone("exec", "container", "--", "ls", "/tmp/same");
 
   appendFileSync(spec, `\n[[volumes]]\nname = "data"\npath = "/data"\nsize = "16MiB"\ndriver = "${driver}"\n`);
-  await aether("run", spec);
+  await untilDone("run", spec);
   await aether("cp", spec, "container:/data/copy");
   await aether("workload", "restart", "container");
   await guest.run(`grep -r 16MiB ${volumes}/container.0.data`);
   await aether("workload", "show", "container");
   await aether("workload", "remove", "container", "--purge", "--volumes", "--yes");
-  await until(
-    "container and volume are gone",
-    async () => (await guest.run(`${asUser} podman --log-level=error ps -aq; lvs --noheadings; ls ${volumes}`)) === "",
-  );
+  await guest.run(`while [ "$(${asUser} podman --log-level=error ps -aq; lvs; ls ${volumes})" ]; do sleep 2; done`);
 }
 
 try {

@@ -17,7 +17,7 @@ const stories: Record<Story, string> = {
   killed: "a container ends with a podman that is killed, and starts again",
   unusedImages: "an exit code waits for the next agent, and an image goes an hour after its last use",
   registry: "an image is pulled by its digest, and again after somebody has removed it",
-  refusals: "a file that is no image and a missing program are named",
+  refusals: "a file that is no image is named, and so is a program that a Docker archive lacks",
   vlans: "tenants reach their own VLAN only, also after a neighbour is removed",
   lvm: "LVM volumes are limited, grow, come back and start blank",
   zfs: "ZFS datasets are limited, grow and come back",

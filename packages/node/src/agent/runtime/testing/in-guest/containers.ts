@@ -5,7 +5,7 @@ import { textIn } from "../../../telemetry/reading.ts";
 import { Images } from "../../container/images.ts";
 import { ContainerRuntime } from "../../container/runtime.ts";
 import { noInputs } from "../task.ts";
-import { containers, dataDir, exitOf, launch, launcher, logOf, MiB, sh, taskNamed, untilMatch } from "./stage.ts";
+import { archiveDigest, containers, dataDir, exitOf, launch, launcher, logOf, MiB, sh, taskNamed, untilMatch } from "./stage.ts";
 
 const odd = '/tmp/a b,ro=false:"c"';
 const environment = { TOKEN: ` hidden "$x" #ü\\`, KEY: "hidden\r\nlines\n", CONTAINERS_CONF: "/nowhere" };
@@ -27,6 +27,8 @@ const web = () =>
   );
 
 export async function probe(): Promise<void> {
+  sh("mount -t tmpfs hybrid /sys/fs/cgroup");
+  assert.match((await containers.probe().finally(() => sh("umount /sys/fs/cgroup"))) ?? "", /need cgroup v2/);
   sh("mv /bin/crun /bin/crun.away");
   assert.match((await containers.probe().finally(() => sh("mv /bin/crun.away /bin/crun"))) ?? "", /crun/);
   assert.equal(await new ContainerRuntime(dataDir, launcher).probe(), null);
@@ -122,5 +124,7 @@ export async function refusals(): Promise<void> {
   const image = { digest: `sha256:${"b".repeat(64)}`, name: "notes.txt" };
   const noImage = taskNamed("text", { image }, { artifacts: { [image.digest]: "/etc/passwd" } });
   await assert.rejects(launch(noImage), /cannot load the image: .*make notes\.txt with/);
-  await assert.rejects(launch(taskNamed("typo", { command: ["nonesuch"] })), /cannot start a container: .*nonesuch.* not found/);
+  sh("podman save --format docker-archive --output /tmp/docker.tar $(cat /payload/reference)");
+  const typo = taskNamed("typo", { command: ["nonesuch"] }, { artifacts: { [archiveDigest]: "/tmp/docker.tar" } });
+  await assert.rejects(launch(typo), /cannot start a container: .*nonesuch.* not found/);
 }

@@ -12,6 +12,7 @@ import type { Runtime, Task } from "../../runtime.ts";
 import { assignmentOf, noInputs } from "../task.ts";
 
 export const MiB = 2 ** 20;
+export const archiveDigest = `sha256:${"a".repeat(64)}`;
 export const dataDir = "/var/tmp/Agent data";
 export const launcher = new Launcher(dataDir);
 export const containers = new ContainerRuntime(dataDir, launcher);
@@ -21,7 +22,7 @@ export const logOf = (task: Task): string => textIn(`${task.folder}/output.log`)
 
 /** By default a container of the example's image. */
 export function taskNamed(name: string, template: Partial<Template> = {}, changes: Partial<Task> = {}): Task {
-  const [id, digest] = [`${name}.0.00000000`, `sha256:${"a".repeat(64)}`];
+  const [id, digest] = [`${name}.0.00000000`, archiveDigest];
   const folder = `${dataDir}/tasks/${id}`;
   mkdirSync(folder, { recursive: true });
   const resources = { cpuMillis: 900, memoryBytes: 32 * MiB, diskBytes: 0 };
