@@ -12,16 +12,22 @@ import { hostCommands } from "./hosts/commands.ts";
 import { logCommands } from "./log/commands.ts";
 import { nodeCommands } from "./node/commands.ts";
 import { operatorCommands } from "./operator/commands.ts";
+import { rebalanceCommand } from "./rebalance/commands.ts";
 import { settingCommands } from "./settings/commands.ts";
 import type { CommandSpec, Group } from "./shell/command.ts";
 import { tableAndJson } from "./shell/flags.ts";
+import { tenancyCommands } from "./tenancy/commands.ts";
 import { upgradeCommands } from "./upgrade/commands.ts";
+import { volumeCommands } from "./volume/commands.ts";
 import { workloadCommands } from "./workload/commands.ts";
 
 export const groups: readonly Group[] = [
   { path: ["cluster"], summary: "Create, inspect, change and destroy clusters" },
   { path: ["workload"], summary: "Processes, containers and virtual machines that the cluster runs" },
   { path: ["auction"], summary: "Who bid what for a workload" },
+  { path: ["volume"], summary: "Data that outlives instances" },
+  { path: ["pool"], summary: "Sets of nodes, and the rules of their auctions" },
+  { path: ["tenant"], summary: "Who shares the cluster, and how much each may use" },
   { path: ["context"], summary: "Which cluster the commands talk to" },
   { path: ["operator"], summary: "The people who may use a cluster" },
   { path: ["node"], summary: "Members and agents, and their duty" },
@@ -89,6 +95,9 @@ export const commands: readonly CommandSpec[] = [
   ...clusterCommands,
   ...upgradeCommands,
   ...workloadCommands,
+  rebalanceCommand,
+  ...volumeCommands,
+  ...tenancyCommands,
   ...cloudCommands,
   ...contextCommands,
   ...operatorCommands,

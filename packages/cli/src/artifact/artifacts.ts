@@ -4,8 +4,9 @@ import { basename } from "node:path";
 import { apiPaths } from "@aether/core/api/client-paths";
 import { artifactBytesMax, shortDigest, tagOfFile } from "@aether/core/artifact/names";
 import type { ArtifactShown } from "@aether/core/artifact/routes";
-import { digestOfFile, partsOfFile } from "@aether/node/agent/artifact-folder";
+import { digestOfFile, partsOfFile, proofOfFile } from "@aether/node/agent/artifact-folder";
 import type { Connection } from "../context/connection.ts";
+import { ownTenant } from "../identity/person.ts";
 import { bytesText } from "../node/profile.ts";
 import { usage } from "../shell/failure.ts";
 import { faultText } from "../shell/machine-fault.ts";
@@ -58,6 +59,8 @@ export async function uploadFile(connection: Connection, shell: Shell, path: str
   try {
     say("reading", 0);
     const digest = await digestOfFile(path);
+    const tenant = await ownTenant(connection.context);
+    const proof = tenant === undefined ? {} : { proof: await proofOfFile(path, tenant) };
     const own = tagOfFile(file);
     const tag = {
       name: name ?? own.name,
@@ -65,7 +68,14 @@ export async function uploadFile(connection: Connection, shell: Shell, path: str
       file,
       temporary,
     };
-    const copies = await transferArtifact(connection, { digest, bytes, tag, say, read: (offset) => partsOfFile(path, offset) });
+    const copies = await transferArtifact(connection, {
+      digest,
+      bytes,
+      tag,
+      ...proof,
+      say,
+      read: (offset) => partsOfFile(path, offset),
+    });
     return { ...tag, digest, bytes, copies };
   } finally {
     progress.end();

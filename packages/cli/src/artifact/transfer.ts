@@ -39,9 +39,9 @@ const isOfOneMember = ({ code, reason, message }: Failure): boolean =>
 
 /** To one member. */
 export async function transferTo(api: Api, transfer: Transfer): Promise<readonly Copy[]> {
-  const { digest, bytes, tag, say } = transfer;
+  const { digest, bytes, tag, proof, say } = transfer;
   for (let most = -1, since = 0; ;) {
-    const call = { body: { bytes, tag }, idempotencyKey: digest, timeoutMs };
+    const call = { body: { bytes, tag, proof }, idempotencyKey: digest, timeoutMs };
     const { state, received, copies } = await api.call<Upload>("POST", apiPaths.artifacts.upload(digest), call);
     if (state === "stored") return copies;
     const done = copies.reduce((sum, copy) => sum + copy.received, received);

@@ -1,4 +1,4 @@
-import { shortDigest, tagText, tagWord } from "@aether/core/artifact/names";
+import { shortDigest, tagNamePattern, tagText, tagWord } from "@aether/core/artifact/names";
 import { bytesText } from "../node/profile.ts";
 import { withAgents } from "../node/with-agents.ts";
 import type { Run } from "../shell/command.ts";
@@ -11,7 +11,7 @@ import { uploadFile } from "./artifacts.ts";
 export const run: Run = async (call, shell) => {
   const [name, version] = ["name", "version"].map((flag) => {
     const word = call.text(flag);
-    if (word === undefined || tagWord.pattern.test(word)) return word;
+    if (word === undefined || (flag === "name" ? tagNamePattern : tagWord.pattern).test(word)) return word;
     throw usage(`--${flag} ${JSON.stringify(word)} is not possible`, `use ${tagWord.expected}`);
   });
   const done = await withAgents(call, shell, (connection) =>

@@ -1,9 +1,10 @@
 /** Who a person is: by their account on this computer, and by their certificate. */
+import { tenantOf } from "@aether/core/kernel/tenancy";
 import { isPersonRole, type PersonRole } from "@aether/core/operator/person";
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { userInfo } from "node:os";
-import { personName } from "@aether/core/kernel/grammar";
+import { personName, qualifiedPersonName } from "@aether/core/kernel/grammar";
 import { isRefusal, readIdentity } from "@aether/node/identity/certificate-identity";
 import { usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
@@ -31,6 +32,10 @@ export function personOf(pem: string): Person | null {
 /** The same for a file; null also when it cannot be read. */
 export const readPerson = (path: string): Promise<Person | null> => readFile(path, "utf8").then(personOf, () => null);
 
+/** The tenant of the person whose context this is. */
+export const ownTenant = async (context: { readonly certificate: string }): Promise<string | undefined> =>
+  tenantOf((await readPerson(context.certificate)) ?? { name: "" });
+
 export function certificateOf(pemOrDer: string | Buffer): X509Certificate | null {
   try {
     return new X509Certificate(pemOrDer);
@@ -52,6 +57,16 @@ export function checkedName(name: string, what = "the name"): string {
   if (personName.pattern.test(name)) return name;
   const near = nearestName(name);
   throw usage(`${what} ${JSON.stringify(name)} is not ${personName.expected}`, near === "" ? "" : `for example ${near}`);
+}
+
+/** The same for a person who may be a tenant's: NAME@TENANT. */
+export function checkedQualifiedName(name: string): string {
+  checkedName(name.replace(/@.*/s, ""));
+  if (qualifiedPersonName.pattern.test(name)) return name;
+  throw usage(
+    `the name ${JSON.stringify(name)} is not NAME or NAME@TENANT, in at most 64 characters`,
+    "see: aether operator add --help",
+  );
 }
 
 const nearestName = (text: string): string =>

@@ -23,7 +23,7 @@ export function profileOf(call: Pick<Invocation, "text">, labels: readonly strin
   return { class: call.text("class"), pool: call.text("pool"), labels: Object.fromEntries(labels.map(parseLabel)), limits };
 }
 
-function parseLabel(word: string): readonly [string, string] {
+export function parseLabel(word: string): readonly [string, string] {
   const at = word.indexOf("=");
   if (at < 1) throw usage(`${JSON.stringify(word)} is not a label`, "write KEY=VALUE, for example rack=r7");
   return [word.slice(0, at), word.slice(at + 1)];

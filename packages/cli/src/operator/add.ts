@@ -1,3 +1,4 @@
+import { qualified } from "@aether/core/kernel/tenancy";
 import { daysMax } from "@aether/core/operator/person";
 import { generateKeyPairSync, randomUUID, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
@@ -5,7 +6,7 @@ import { apiPaths } from "@aether/core/api/client-paths";
 import { importHint, writeAccess } from "../context/access-file.ts";
 import type { CertificateAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
-import { checkedName } from "../identity/person.ts";
+import { checkedQualifiedName } from "../identity/person.ts";
 import type { Run } from "../shell/command.ts";
 import { exit, usage } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";
@@ -15,7 +16,8 @@ import { changeOperators } from "./record.ts";
 
 /** `aether operator add NAME`. The private key is made here, and goes into the file only. */
 export const run: Run = async (call, shell) => {
-  const [name, role, days] = [checkedName(call.arg("name")), call.text("role") ?? "operator", call.integer("days")];
+  const name = checkedQualifiedName(qualified(call.arg("name"), call.text("tenant")));
+  const [role, days] = [call.text("role") ?? "operator", call.integer("days")];
   if (days !== undefined && (days < 1 || days > daysMax))
     throw usage(`--days ${days} is not from 1 to ${daysMax}`, "leave it out for access that lasts until it is revoked");
   const connection = await connect(call, shell);

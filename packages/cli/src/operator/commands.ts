@@ -10,6 +10,7 @@ export const operatorCommands: readonly CommandSpec[] = [
     examples: [
       { line: "aether operator add oncall", about: "may do everything" },
       { line: "aether operator add auditor --role viewer --days 14", about: "may read, for two weeks" },
+      { line: "aether operator add deploy --tenant shop", about: "only for that tenant" },
     ],
     args: [{ name: "name", about: "what the log will call them" }],
     flags: [
@@ -20,6 +21,7 @@ export const operatorCommands: readonly CommandSpec[] = [
         about: "operator (default) or viewer",
         completion: ["operator", "viewer"],
       },
+      { name: "tenant", kind: "text", placeholder: "TENANT", about: "confine them to this tenant, as NAME@TENANT" },
       { name: "days", kind: "integer", placeholder: "N", about: "end the access after 1 to 3650 days" },
       accessFile,
     ],

@@ -3,7 +3,7 @@ import { apiPaths } from "@aether/core/api/client-paths";
 import { membersBehind } from "../members/behind.ts";
 import type { Written } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
-import { checkedName } from "../identity/person.ts";
+import { checkedQualifiedName } from "../identity/person.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
@@ -11,7 +11,7 @@ import { changeOperators } from "./record.ts";
 
 /** `aether operator revoke NAME`: done when the entry is committed; says which members were not seen to apply it. */
 export const run: Run = async (call, shell) => {
-  const name = checkedName(call.arg("name"));
+  const name = checkedQualifiedName(call.arg("name"));
   const connection = await connect(call, shell);
   try {
     const options = { body: { reason: call.text("reason") }, idempotencyKey: randomUUID() };

@@ -1,10 +1,9 @@
 /** Auctions as the log has them, read and drawn. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { AuctionEvent, Bid, Tally } from "@aether/core/auction/events";
 import { tallyText } from "@aether/core/auction/reasons";
 import type { Api, EntryAnswer } from "../context/api.ts";
-import { readSpan } from "../log/feed.ts";
 import { counted } from "../shell/counted.ts";
-import { exit, Failure } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";
 import { printable } from "../shell/printable.ts";
 import type { Paint, Shell } from "../shell/shell.ts";
@@ -50,16 +49,8 @@ export function auctionOf({ index, at }: Pick<EntryAnswer, "index" | "at">, even
 }
 
 export async function readAuction(api: Api, id: string): Promise<Auction> {
-  const index = Number.parseInt(id, 10);
-  const entries: EntryAnswer[] = [];
-  await readSpan(api, { from: index, to: index }, { thing: undefined, onEntry: (entry) => entries.push(entry) > 0 });
-  const auctions = entries.flatMap((entry) =>
-    entry.events.flatMap((event) => (isDecided(event) ? [auctionOf(entry, event)] : [])),
-  );
-  const found = auctions.find((auction) => auction.id === id);
-  if (found === undefined)
-    throw new Failure(exit.notFound, `there is no auction ${id}`, "for IDs, see: aether workload history NAME");
-  return found;
+  const entry = await api.call<EntryAnswer>("GET", apiPaths.log.auction(id));
+  return auctionOf(entry, entry.events[0] as Decided);
 }
 
 const talliesText = (others: readonly Tally[]): string => printable(others.map((tally) => tallyText(tally)).join("; "));

@@ -4,8 +4,8 @@ import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { parseAddress } from "@aether/core/kernel/address";
 import type { InstanceShown, WorkloadShown } from "@aether/core/scheduler/shapes";
-import type { Api } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
+import { ownTenant } from "../identity/person.ts";
 import { readActiveAgents } from "../node/roster.ts";
 import { orNull } from "../placement/read.ts";
 import { causeText } from "../placement/text.ts";
@@ -32,7 +32,7 @@ export async function conclude(
   if (outcome.is === "broken") throw await brokenFailure(connection, outcome.instance);
   if (outcome.is === "stopped")
     throw new Failure(exit.rejected, `${name} is ${state}: someone stopped it`, `see: aether workload history ${name}`);
-  if (outcome.is === "waiting") throw await waitingFailure(connection.api, workload);
+  if (outcome.is === "waiting") throw await waitingFailure(connection, workload);
   if (call.output !== "json") shell.out(`${(await readyLines(connection, workload)).join("\n")}\n`);
 }
 
@@ -59,8 +59,8 @@ async function brokenFailure(connection: Connection, instance: InstanceShown): P
   return new Failure(exit.failed, [head, ...(await logTail(connection, instance))].join("\n"), hints.flat().join("; "));
 }
 
-async function waitingFailure(api: Api, { name, waiting, desired }: WorkloadShown): Promise<Failure> {
-  if ((await orNull(readActiveAgents(api)))?.length === 0) {
+async function waitingFailure({ api, context }: Connection, { name, waiting, desired }: WorkloadShown): Promise<Failure> {
+  if ((await ownTenant(context)) === undefined && (await orNull(readActiveAgents(api)))?.length === 0) {
     const hint = "it starts as soon as there is one: aether cluster scale --agents 1";
     return new Failure(exit.notReady, `${name} waits: workloads run on agents, and this cluster has none`, hint);
   }

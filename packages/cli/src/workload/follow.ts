@@ -88,7 +88,7 @@ interface Watched {
 }
 type Judge<A> = (workload: WorkloadShown, tell: (line: string) => void) => Probed<A> | Promise<Probed<A>>;
 
-function watch<A>({ api, name, call, shell }: Watched, goal: string, judge: Judge<A>): Promise<A> {
+export function watch<A>({ api, name, call, shell }: Watched, goal: string, judge: Judge<A>): Promise<A> {
   const [progress, began] = [follow(shell), performance.now()];
   const waiting = {
     what: `${name} is ${goal}`,

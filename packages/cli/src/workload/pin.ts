@@ -6,6 +6,7 @@ import type { WorkloadSpec } from "@aether/core/workload-spec/spec";
 import { digestOfFile } from "@aether/node/agent/artifact-folder";
 import { resolveArtifact, uploadArtifact } from "../artifact/artifacts.ts";
 import type { Connection } from "../context/connection.ts";
+import { ownTenant } from "../identity/person.ts";
 import { Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 
@@ -30,5 +31,6 @@ export async function pinnedSpec(
   // Uploads take longest, so a wrong name is found before them.
   for (const source of sources.toSorted((a, b) => Number(a.from === "file") - Number(b.from === "file")))
     Object.assign(pinned, { [source.key]: await pin(source) });
-  return toSpec(file, pinned);
+  const tenant = await ownTenant(connection.context);
+  return { ...(tenant !== undefined && { tenant }), ...toSpec(file, pinned) };
 }

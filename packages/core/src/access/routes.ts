@@ -38,11 +38,18 @@ export type StreamOrder = LogsRequest | (typeof Exec.Type & { readonly graceMs?:
 const websocket = { method: "GET", raw: "websocket", params: { name: Schema.String } } as const;
 
 export const accessRoutes = routeGroup("access", "Streams to the instances of workloads.", {
-  logs: route({ ...websocket, path: "/v1/workloads/{name}/logs", roles: readers, summary: "The output of an instance" }),
+  logs: route({
+    ...websocket,
+    path: "/v1/workloads/{name}/logs",
+    roles: readers,
+    tenants: "own",
+    summary: "The output of an instance",
+  }),
   exec: route({
     ...websocket,
     path: "/v1/workloads/{name}/exec",
     roles: ["operator"],
+    tenants: "own",
     summary: "A command, shell or copy in an instance",
   }),
   relay: route({

@@ -115,10 +115,28 @@ export const apiPaths = {
     remove: (name: string) => `/v1/workloads/${encode(name)}/remove`,
     onNode: (name: string) => `/v1/nodes/${encode(name)}/instances`,
     move: (id: string) => `/v1/placements/${encode(id)}/move`,
+    volumes: "/v1/volumes",
     deleteVolume: (id: string) => `/v1/volumes/${encode(id)}`,
+  },
+  pools: {
+    list: "/v1/pools",
+    get: (name: string) => `/v1/pools/${encode(name)}`,
+    impact: (name: string) => `/v1/pools/${encode(name)}/impact`,
+    set: (name: string) => `/v1/pools/${encode(name)}`,
+    remove: (name: string) => `/v1/pools/${encode(name)}`,
+  },
+  tenants: {
+    list: "/v1/tenants",
+    get: (name: string) => `/v1/tenants/${encode(name)}`,
+    set: (name: string) => `/v1/tenants/${encode(name)}`,
+    remove: (name: string) => `/v1/tenants/${encode(name)}`,
+  },
+  rebalance: {
+    plan: "/v1/rebalance",
   },
   log: {
     history: (noun: string, id: string) => `/v1/history/${encode(noun)}/${encode(id)}`,
+    auction: (id: string) => `/v1/auctions/${encode(id)}`,
     audit: "/v1/audit",
   },
   feeds: {

@@ -23,7 +23,7 @@ export function endpointOf(key: string, route: Route) {
   const options = { ...(schemas as unknown as Record<keyof typeof schemas, Untyped>), error: Problems };
   return HttpApiEndpoint.make(route.method as "POST")(key, path, options)
     .annotateMerge(says(route.summary, route.description))
-    .annotate(OpenApi.Override, { "x-roles": route.roles });
+    .annotate(OpenApi.Override, { "x-roles": route.roles, ...(route.tenants && { "x-tenants": route.tenants }) });
 }
 
 export const says = (summary: string, description = "") =>

@@ -1,5 +1,6 @@
 /** The routes of the event log, which holds the events of all nouns. */
 import * as Schema from "effect/Schema";
+import { matching } from "../kernel/fields.ts";
 import { consistency, Count, named, pageOfLog, TrueOrFalse } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
 
@@ -42,10 +43,20 @@ export const logRoutes = routeGroup("log", "What happened, and the proof of it."
     method: "GET",
     path: "/v1/history/{noun}/{id...}",
     roles: readers,
+    tenants: "own",
     summary: "The entries about one thing",
     params: { noun: Schema.String, id: Schema.String },
     query: { ...pageOfLog(historyLimitMax), ...consistency },
     success: HistoryAnswer,
+  }),
+  auction: route({
+    method: "GET",
+    path: "/v1/auctions/{id}",
+    roles: readers,
+    tenants: "own",
+    summary: "The entry of an auction, with that event only",
+    params: { id: matching(/^[1-9]\d{0,14}-\d+$/, "INDEX-N") },
+    success: EntryAnswer,
   }),
   audit: route({
     method: "GET",

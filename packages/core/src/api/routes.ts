@@ -1,5 +1,6 @@
 /** Every route of the API: those of the registered nouns, and the few that belong to no single noun. */
 import type { Route, RouteGroup } from "../kernel/route.ts";
+import { rebalanceRoutes } from "../rebalance/routes.ts";
 import { registry } from "../registry.ts";
 import { rosterRoutes } from "../roster/routes.ts";
 import { feedRoutes, logRoutes } from "./log-routes.ts";
@@ -10,6 +11,7 @@ export const routeGroups: readonly RouteGroup[] = [
   healthRoutes,
   rosterRoutes,
   ...registry.nouns.flatMap((noun) => noun.routes ?? []),
+  rebalanceRoutes,
   logRoutes,
   feedRoutes,
   memberRoutes,

@@ -17,7 +17,7 @@ function upload(bench: RulesBench, digest: string, version: string, { temporary 
 }
 
 function find(bench: RulesBench, reference: string): string {
-  const found = findArtifacts(bench.world, reference);
+  const found = findArtifacts(bench.world, reference, { name: "ops", role: "operator" });
   return "rejected" in found ? found.reason : found[0].digest;
 }
 

@@ -16,6 +16,7 @@ export const TagArtifact = defineCommand({
 export const DeleteArtifact = defineCommand({
   type: "DeleteArtifact",
   roles: ["operator"],
+  tenants: "own",
   id: Digest,
   fields: { tag: Schema.optional(Schema.String) },
 });

@@ -2,11 +2,11 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
 import { between, matching, text, Timestamp } from "../kernel/fields.ts";
-import { artifactBytesMax, tagWord } from "./names.ts";
+import { artifactBytesMax, tagNamePattern, tagWord } from "./names.ts";
 
 const Word = matching(tagWord.pattern, tagWord.expected);
 export const ArtifactBytes = between(1, artifactBytesMax);
-export const TagName = Schema.Struct({ name: Word, version: Word });
+export const TagName = Schema.Struct({ name: matching(tagNamePattern, tagWord.expected), version: Word });
 
 export const NewTag = Schema.Struct({
   ...TagName.fields,

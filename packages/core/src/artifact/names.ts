@@ -5,6 +5,8 @@ export const tagWord = {
   pattern: /^[A-Za-z0-9][\w.+~-]{0,127}$/,
   expected: "1 to 128 letters, digits and . _ + ~ -, a letter or digit first",
 };
+/** NAME@TENANT belongs to that tenant. */
+export const tagNamePattern = /^[A-Za-z0-9][\w.+~-]{0,127}(?:@[a-z][a-z0-9-]{0,39})?$/;
 export const artifactBytesMax = 2 ** 40;
 /** Bytes are sent, written and synced in parts of this size. */
 export const partBytes = 2 ** 20;

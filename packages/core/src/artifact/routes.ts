@@ -8,7 +8,7 @@ import { DeleteArtifact } from "./commands.ts";
 import { ArtifactBytes, NewTag, Tag } from "./events.ts";
 import { findArtifacts, isNamed } from "./find.ts";
 import { artifactBytesMax, partBytes, tagText } from "./names.ts";
-import { artifacts, usersOf } from "./state.ts";
+import { artifacts, tagsFor, usersOf } from "./state.ts";
 
 const Names = Schema.Array(Schema.String);
 const summary = { digest: Schema.String, bytes: Count, tags: Schema.Array(Tag) };
@@ -28,7 +28,10 @@ const Copy = named(
 );
 export type Copy = typeof Copy.Type;
 
-const UploadRequest = named("UploadRequest", Schema.Struct({ bytes: ArtifactBytes, tag: Schema.optionalKey(NewTag) }));
+const UploadRequest = named(
+  "UploadRequest",
+  Schema.Struct({ bytes: ArtifactBytes, tag: Schema.optionalKey(NewTag), proof: Schema.optionalKey(Digest) }),
+);
 export type UploadRequest = typeof UploadRequest.Type;
 const Upload = named(
   "Upload",
@@ -45,6 +48,7 @@ export const artifactRoutes = routeGroup("artifacts", "Files that workloads run 
     method: "GET",
     path: "/v1/artifacts",
     roles: readers,
+    tenants: "own",
     summary: "The artifacts, by digest",
     description: paging,
     query: listQuery,
@@ -52,9 +56,10 @@ export const artifactRoutes = routeGroup("artifacts", "Files that workloads run 
     list: {
       name: "artifacts",
       tables: [artifacts],
-      show: (rows, digest): ArtifactSummary | undefined => {
+      show: (rows, digest, { caller }): ArtifactSummary | undefined => {
         const row = rows.get(artifacts, digest)?.row;
-        return row && { digest, bytes: row.bytes, tags: row.tags };
+        const tags = tagsFor(caller, row);
+        return row === undefined || tags.length === 0 ? undefined : { digest, bytes: row.bytes, tags };
       },
     },
   }),
@@ -62,28 +67,30 @@ export const artifactRoutes = routeGroup("artifacts", "Files that workloads run 
     method: "GET",
     path: "/v1/artifacts/{reference}",
     roles: readers,
+    tenants: "own",
     summary: "One artifact, and the workloads that name it",
     description: "By NAME:VERSION, by NAME for its newest upload, or by at least 12 digits of its digest.",
     params: byReference,
     query: consistency,
     success: ArtifactShown,
-    read: (world, { params, index }) => {
-      const found = findArtifacts(world, params.reference);
+    read: (world, { params, index, caller }) => {
+      const found = findArtifacts(world, params.reference, caller);
       if ("rejected" in found) return found;
       const [{ digest, row, tag }] = found;
-      return { index, ...tag, digest, bytes: row.bytes, tags: row.tags, workloads: usersOf(world, digest) };
+      return { index, ...tag, digest, bytes: row.bytes, tags: tagsFor(caller, row), workloads: usersOf(world, digest, caller) };
     },
   }),
   remove: route({
     method: "DELETE",
     path: "/v1/artifacts/{reference}",
     roles: ["operator"],
+    tenants: "own",
     summary: "Delete one version, or all versions of a digest",
     params: byReference,
     success: Written,
     readFirst: true,
-    command: (world, { params: { reference } }) => {
-      const found = findArtifacts(world, reference);
+    command: (world, { params: { reference }, caller }) => {
+      const found = findArtifacts(world, reference, caller);
       if ("rejected" in found) return found;
       const [{ digest, tag }] = found;
       if (!isNamed(tag, reference)) return DeleteArtifact.unparsed(digest, {});
@@ -99,6 +106,7 @@ export const artifactRoutes = routeGroup("artifacts", "Files that workloads run 
     method: "GET",
     path: "/v1/artifacts/{digest}/copies",
     roles: readers,
+    tenants: "own",
     summary: "Which members hold an artifact",
     params: byDigest,
     success: Schema.Struct({ copies: Schema.Array(Copy) }),
@@ -115,8 +123,11 @@ export const artifactRoutes = routeGroup("artifacts", "Files that workloads run 
     method: "POST",
     path: "/v1/artifacts/{digest}/upload",
     roles: ["operator"],
+    tenants: "own",
     summary: "Begin, resume or finish an upload at this member",
-    description: "Repeat it until `state` is `stored`. When it is `receiving`, send the bytes from `received` on first.",
+    description:
+      "Repeat it until `state` is `stored`. When it is `receiving`, send the bytes from `received` on first. " +
+      "A tenant's people add `proof`: the digest of the tenant's name, a line feed and the content.",
     params: byDigest,
     payload: UploadRequest,
     success: Upload,
@@ -125,6 +136,7 @@ export const artifactRoutes = routeGroup("artifacts", "Files that workloads run 
     method: "PUT",
     path: "/v1/artifacts/{digest}/bytes",
     roles: ["operator"],
+    tenants: "own",
     summary: "Send this member up to 1 MiB of an artifact",
     description: "`bytes` is the size of the whole. Go on at the offset `received`.",
     raw: "application/json",

@@ -1,6 +1,8 @@
 /** A file that the members hold outside the log (docs/internals/artifacts.md). */
-import type { EventContext } from "../kernel/event.ts";
+import type { EventContext, Identity } from "../kernel/event.ts";
+import { sees, tenantOf } from "../kernel/tenancy.ts";
 import type { Table, World } from "../kernel/world.ts";
+import type { WorkloadSpec } from "../workload-spec/spec.ts";
 import type { ArtifactEvent, Tag } from "./events.ts";
 import { shortDigest, tagText } from "./names.ts";
 
@@ -17,19 +19,29 @@ const temporaryMs = 86_400_000;
 export const expiryOf = ({ tags, touched }: ArtifactRow): number | null =>
   tags.every(({ temporary }) => temporary) ? touched + temporaryMs : null;
 
-export const artifacts: Table<ArtifactRow, "name" | "tag" | "short"> = {
+export const artifacts: Table<ArtifactRow, "name" | "tag" | "short" | "tenant"> = {
   name: "artifact",
   indexes: {
     name: ({ tags }) => [...new Set(tags.map(({ name }) => name))],
     tag: ({ tags }) => tags.map(tagText),
+    tenant: ({ tags }) => [...new Set(tags.flatMap((tag) => tenantOf(tag) ?? []))],
     short: (_row, id) => [shortDigest(id)],
   },
   due: expiryOf,
 };
 
+/** A tenant's people see only its tags, and those without the @TENANT. */
+export function tagsFor(caller: Identity, row: Pick<ArtifactRow, "tags"> | undefined): readonly Tag[] {
+  const [tenant, tags] = [tenantOf(caller), row?.tags ?? []];
+  if (tenant === undefined) return tags;
+  return tags.flatMap((tag) => (tenantOf(tag) === tenant ? { ...tag, name: tag.name.slice(0, -tenant.length - 1) } : []));
+}
+
 /** The workloads that name it, removed ones too. Their table is given by name, because their folder imports this one. */
-export const usersOf = (world: World, digest: string): readonly string[] =>
-  world.by("workload", "artifact", digest).map(({ id }) => id);
+export const usersOf = (world: World, digest: string, caller?: Identity): readonly string[] =>
+  world
+    .by<{ readonly spec: WorkloadSpec }>("workload", "artifact", digest)
+    .flatMap(({ id, row }) => (caller === undefined || sees(caller, row.spec.tenant) ? id : []));
 
 export function evolveArtifact(
   row: ArtifactRow | undefined,

@@ -76,6 +76,8 @@ export interface CommandType<C extends Command = Command> {
   readonly type: string;
   /** Roles that may issue it. Everyone else is refused as forbidden: default deny. */
   readonly roles: readonly Role[];
+  /** A tenant's people may issue it too, and its rule confines them to their tenant's things. */
+  readonly tenants?: "own" | undefined;
   readonly fields?: readonly FieldSummary[];
   readonly formerly?: FormerName | undefined;
   /** Parses unknown input, once, at the edge. Returns the typed command or the rejection `invalid`. */

@@ -16,17 +16,17 @@ export function decoded<W>(
     : `this version cannot read it: ${faultsOf(result.failure.issue).join("; ")}`;
 }
 
-/** For a noun whose row is just what an operator has declared. */
+/** For a noun whose row is just what an operator has declared. `remove` may say why the thing stays. */
 export const declaredBackup = <R>(
   folder: string,
   schema: Schema.Codec<R, unknown>,
   set: (id: string, row: R) => DomainEvent,
-  removed: (id: string) => DomainEvent,
+  remove: (id: string) => readonly DomainEvent[] | string,
 ): BackupCodec<R> => ({
   folder,
   v: 1,
   upcast: {},
   wanted: (row) => row,
   row: (wanted) => wanted as R,
-  restore: (id, _now, wanted) => (wanted === undefined ? [removed(id)] : decoded(schema, wanted, (row) => [set(id, row)])),
+  restore: (id, _now, wanted) => (wanted === undefined ? remove(id) : decoded(schema, wanted, (row) => [set(id, row)])),
 });

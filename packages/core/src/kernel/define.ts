@@ -57,6 +57,7 @@ export function faultsOf(issue: SchemaIssue.Issue): readonly string[] {
 interface CommandDeclaration<F extends Fields, T extends string> {
   readonly type: T;
   readonly roles: readonly Role[];
+  readonly tenants?: "own";
   readonly formerly?: FormerName;
   /** The Schema of the thing's id. */
   readonly id: Schema.Codec<string, string>;
@@ -111,6 +112,7 @@ export function defineCommand(
   const decidedBy = (decide: Decide<Command>): CommandType => ({
     type,
     roles,
+    tenants: o.tenants,
     fields: summaryOf(fields),
     formerly: o.formerly,
     parse,

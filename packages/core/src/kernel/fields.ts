@@ -5,7 +5,7 @@ import {
   clusterId,
   clusterName,
   nodeName,
-  personName,
+  qualifiedPersonName,
   providers,
   settingKey,
   sizeMax,
@@ -31,7 +31,7 @@ export const between = (minimum: number, maximum: number) => {
 
 export const ClusterName = word(clusterName);
 export const NodeName = word(nodeName);
-export const PersonName = word(personName);
+export const PersonName = word(qualifiedPersonName);
 export const SettingKey = word(settingKey);
 export const Address = word(address);
 export const ClusterId = word(clusterId);

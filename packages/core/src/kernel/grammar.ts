@@ -25,6 +25,12 @@ export const personName: Grammar = {
   expected: "1 to 64 lower-case letters, digits and inner . _ -",
 };
 
+/** A person of the cluster, or of a tenant. A certificate's common name has at most 64 characters. */
+export const qualifiedPersonName: Grammar = {
+  pattern: /^(?=.{1,64}$)[a-z0-9](?:[a-z0-9._-]*[a-z0-9])?(?:@[a-z][a-z0-9-]*)?$/,
+  expected: `${personName.expected}, with or without @TENANT`,
+};
+
 export const settingKey: Grammar = {
   pattern: /^[a-z][a-z0-9_./-]{0,127}$/,
   expected: "1 to 128 lower-case letters, digits and _ . / -, a letter first",

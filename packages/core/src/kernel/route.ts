@@ -18,6 +18,8 @@ export interface RoutePolicy {
   /** `{x}` stands for one path segment, a final `{x...}` for the rest of the path. */
   readonly path: `/${string}`;
   readonly roles: readonly [Role, ...Role[]];
+  /** Without it a tenant's people are refused. `own`: the route confines them to their tenant's things. */
+  readonly tenants?: "own";
   /** Answered also while this node has no data folder or is not yet running. */
   readonly always?: true;
 }

@@ -1,5 +1,6 @@
 /** The rules of access. Nobody revokes their own, and a revoked operator revokes nobody: so one operator is always left. */
 import { reject, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
+import { tenantOf } from "../kernel/tenancy.ts";
 import type { World } from "../kernel/world.ts";
 import * as commands from "./commands.ts";
 import { CertificateRecorded, OperatorAdded, OperatorRevoked } from "./events.ts";
@@ -12,7 +13,7 @@ export const operatorsMax = 2_000;
 
 /** Answers with the `issue` that the certificate is to carry. */
 export function decideAdd(world: World, { id, role, days }: typeof commands.AddOperator.Type, context: DecideContext): Decision {
-  const refused = actorRefusal(world, context) ?? limitRefusal(world, id);
+  const refused = actorRefusal(world, context) ?? tenantRefusal(world, id) ?? limitRefusal(world, id);
   if (refused !== null) return refused;
   if (id === context.actor.name)
     return reject("conflict", `${id} is your own name`, "for another computer of yours: aether context export");
@@ -31,7 +32,7 @@ export function decideRecord(
   { at }: DecideContext,
 ): Decision {
   const row = operatorOf(world, id);
-  const refused = accessRefusal(id, issue, row, at);
+  const refused = accessRefusal(id, issue, row, at) ?? tenantRefusal(world, id);
   if (refused !== null) return { ...refused, reason: "conflict" };
   if (issue !== (row?.issue ?? 0) || role !== (row?.role ?? role))
     return reject("conflict", `no certificate number ${issue} was issued to ${role} ${id}`, "see aether operator list");
@@ -56,9 +57,16 @@ export function decideRevoke(
 }
 
 /** Members refuse a person once they have applied the revocation; the leader decides ahead of that. */
-function actorRefusal(world: World, { actor, at }: DecideContext): Rejection | null {
+export function actorRefusal(world: World, { actor, at }: DecideContext): Rejection | null {
   const row = operatorOf(world, actor.name);
   return row === undefined || row.revoked === null ? null : accessRefusal(actor.name, row.issue, row, at);
+}
+
+/** Tenants exist from feature level 3 on, so no earlier release meets such a name. Their folder imports this one. */
+function tenantRefusal(world: World, name: string): Rejection | null {
+  const tenant = tenantOf({ name });
+  if (tenant === undefined || world.get("tenant", tenant) !== undefined) return null;
+  return reject("not_found", `there is no tenant ${tenant}`, `to create it: aether tenant set ${tenant}`);
 }
 
 function limitRefusal(world: World, id: string): Rejection | null {

@@ -66,6 +66,7 @@ export const operatorRoutes = routeGroup("operators", "Who may use the cluster."
     method: "POST",
     path: "/v1/certificate/renew",
     roles: ["operator", "viewer"],
+    tenants: "own",
     summary: "Renew the caller's certificate",
     description: "For the same key. Before the last third of its life the answer is the same certificate.",
     success: CertificateAnswer,

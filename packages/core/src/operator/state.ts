@@ -16,7 +16,7 @@ export interface OperatorRow {
   readonly revoked: { readonly by: string; readonly at: number; readonly reason: string } | null;
 }
 
-export const operators: Table<OperatorRow> = { name: "operator" };
+export const operators: Table<OperatorRow> = { name: "operator", indexes: { tenant: (_row, id) => id.split("@").slice(1) } };
 
 export function evolveOperator(row: OperatorRow | undefined, event: OperatorEvent, { actor, at }: EventContext): OperatorRow {
   switch (event.type) {

@@ -30,3 +30,7 @@ export function accessRefusal(name: string, issue: number, row: OperatorRow | un
   if (issue < row.issue) return refuse("was replaced by a newer one", "import the newer access file: aether context import FILE");
   return !row.renews && now >= row.until ? refuse("has expired", ask) : null;
 }
+
+/** The names of a tenant's people that are not revoked. */
+export const peopleOf = (world: World, tenant: string): readonly string[] =>
+  world.by(operators, "tenant", tenant).flatMap(({ id }) => (operatorOf(world, id)?.revoked === null ? id : []));

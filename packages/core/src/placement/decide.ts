@@ -40,7 +40,7 @@ function speaksFor(world: World, actor: Identity, { node, incarnation }: Placeme
   return actor.name === node && agent?.incarnation === incarnation && standingOf(agent) === "active";
 }
 
-function templateOf(world: World, { workload, revision }: PlacementRow) {
+export function templateOf(world: World, { workload, revision }: PlacementRow) {
   const row = world.get(workloads, workload)?.row;
   return row && templateAt(row, revision);
 }

@@ -10,10 +10,12 @@ export const poolRules = [
   SetPool.decidedBy((world, { id, pool }) => {
     const row = world.get(pools, id)?.row;
     if (row === undefined && world.count(pools) >= poolsMax)
-      return reject("too_large", `a cluster has at most ${poolsMax} pools`, "remove one first");
+      return reject("too_large", `a cluster has at most ${poolsMax} pools`, "remove one first; see: aether pool list");
     return { events: isSameJson(row, pool) ? [] : [PoolSet.of(id, { pool })] };
   }),
   RemovePool.decidedBy((world, { id }) =>
-    world.get(pools, id) === undefined ? reject("not_found", `there is no pool ${id}`) : { events: [PoolRemoved.of(id, {})] },
+    world.get(pools, id) === undefined
+      ? reject("not_found", `pool ${id} has no rules to remove`, "see: aether pool list")
+      : { events: [PoolRemoved.of(id, {})] },
   ),
 ];

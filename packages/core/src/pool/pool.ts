@@ -13,6 +13,6 @@ export const pool = defineNoun({
     "pools",
     Pool,
     (id, row) => PoolSet.of(id, { pool: row }),
-    (id) => PoolRemoved.of(id, {}),
+    (id) => [PoolRemoved.of(id, {})],
   ),
 });

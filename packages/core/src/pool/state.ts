@@ -19,8 +19,13 @@ export const rulesOf = (world: World, name: string): Pool => world.get(pools, na
 export const hasLabels = (labels: Profile["labels"], wanted: Profile["labels"]): boolean =>
   Object.keys(wanted).every((key) => labels[key] === wanted[key]);
 
+type Selecting = readonly { readonly id: string; readonly row: Pick<Pool, "selector"> }[];
+type Member = Pick<Profile, "pool" | "labels">;
+
+export const selectingPools = (world: World): Selecting => (world.count(pools) === 0 ? [] : world.by(pools, "has", "selector"));
+
 /** A node is in one pool: the one that it names, else the first by name that selects it. */
-export function poolOf(world: World, { pool, labels }: Profile): string {
-  if (pool !== defaultProfile.pool || world.count(pools) === 0) return pool;
-  return world.by(pools, "has", "selector").find(({ row }) => hasLabels(labels, row.selector))?.id ?? pool;
-}
+export const poolAmong = (selecting: Selecting, { pool, labels }: Member): string =>
+  pool === defaultProfile.pool ? (selecting.find(({ row }) => hasLabels(labels, row.selector))?.id ?? pool) : pool;
+
+export const poolOf = (world: World, node: Member): string => poolAmong(selectingPools(world), node);

@@ -10,6 +10,7 @@ import { DrainNode, ShutDownNode, UndrainNode } from "../node/commands.ts";
 import type { World } from "../kernel/world.ts";
 import { members } from "../node/state.ts";
 import { contacts } from "../node/transitions.ts";
+import { poolOf } from "../pool/state.ts";
 import { isListed, roleChoices } from "./filter.ts";
 import { NodeAnswer, showNode } from "./node.ts";
 
@@ -43,8 +44,8 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
       name: "nodes",
       tables: [members, agents],
       idsOfFirst: ({ query }) => roleOf(query) === "member",
-      show: (rows, name, { query }) => {
-        const node = showNode(rows, name);
+      show: (rows, name, { query }, world) => {
+        const node = inItsPool(world, showNode(rows, name));
         const filter = { ...query, role: roleOf(query), labels: query.label === undefined ? [] : [query.label] };
         return node !== undefined && isListed(node, filter) ? node : undefined;
       },
@@ -59,7 +60,7 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
     query: consistency,
     success: NodeAnswer,
     read: (world, { params: { name } }) =>
-      showNode(world, name) ??
+      inItsPool(world, showNode(world, name)) ??
       reject("not_found", `there is no node ${name}`, "GET /v1/nodes shows what there is (aether node list)"),
   }),
   drain: route({
@@ -100,6 +101,10 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
       (isOnlyAgent(world, name) ? ShutDownAgent : ShutDownNode).unparsed(name, payload),
   }),
 });
+
+/** The row has the pool that the node names. A selector may put it into another. */
+const inItsPool = (world: World, node: NodeAnswer | undefined): NodeAnswer | undefined =>
+  node?.agent === undefined ? node : { ...node, agent: { ...node.agent, pool: poolOf(world, node.agent) } };
 
 /** The agent of a member follows that member's duty (agent/controller.ts). */
 const isOnlyAgent = (world: World, name: string): boolean => showNode(world, name)?.member === 0;

@@ -17,7 +17,7 @@ import { volumes } from "../volume/state.ts";
 import { needsOf, portKey } from "../workload-spec/needs.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
 import type { Batch } from "./batch.ts";
-import type { Bidder, Field } from "./bidders.ts";
+import { bidOf, type Bidder, type Field } from "./bidders.ts";
 import { presenceOf } from "./eligibility.ts";
 import { isExclusive, type Instance, type Workload } from "./instances.ts";
 import { charged, quotaExcess, reservationOf } from "./ledger.ts";
@@ -120,13 +120,12 @@ export class WorkloadAuction {
     const [bids, short, tallies] = [new Array<Bid>(), new Array<Bidder>(), new Tallies(others)];
     let valid = 0;
     for (const bidder of bidders) {
-      const { name, offer, account, profile, neighbours } = bidder;
+      const { name, offer, account, profile } = bidder;
       const siblings = this.#spread.countAt(bidder);
       const bar = this.#barOf(name, siblings, vacancy);
       const score = bar ?? scoreOf(demand, { offer, reserved: account.reserved, limits: profile.limits }, this.#rules);
       if (typeof score === "number") {
-        const around = neighbours.reduce((sum, { instances }) => sum + instances, 0);
-        keepBest(bids, [name, score, siblings, known(offer.thermalMargin), around, known(offer.wear)], this.#order);
+        keepBest(bids, bidOf(bidder, score, siblings), this.#order);
         valid += 1;
       } else {
         tallies.add(score);
@@ -219,5 +218,3 @@ export class WorkloadAuction {
     for (const port of this.#ports) ledger.takePort(node, port);
   }
 }
-
-const known = (reading: number | "unknown"): number | null => (reading === "unknown" ? null : reading);

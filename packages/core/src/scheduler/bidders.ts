@@ -1,6 +1,6 @@
 /** The nodes that were asked in one batch: each one's answer, checked, beside what the rows say of it now. */
 import { agents } from "../agent/state.ts";
-import type { Tally } from "../auction/events.ts";
+import type { Bid, Tally } from "../auction/events.ts";
 import type { Reason } from "../auction/reasons.ts";
 import { isBidAnswer } from "../bid/answer.ts";
 import type { BidAnswer } from "../bid/protocol.ts";
@@ -41,6 +41,13 @@ export class Bidders {
     return { reason: need.replace(/:.*/s, ""), detail: `${name}: ${bidder.lacks[need]}`.slice(0, detailCharsMax).toWellFormed() };
   }
 }
+
+export function bidOf({ name, offer, neighbours }: Bidder, score: number, siblings: number): Bid {
+  const around = neighbours.reduce((sum, { instances }) => sum + instances, 0);
+  return [name, score, siblings, known(offer.thermalMargin), around, known(offer.wear)];
+}
+
+const known = (reading: number | "unknown"): number | null => (reading === "unknown" ? null : reading);
 
 function bidderOf(world: World, ledger: Ledger, name: string, answer: unknown): Bidder | Reason {
   const candidate = candidateOf(world, name);

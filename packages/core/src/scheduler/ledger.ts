@@ -9,6 +9,7 @@ import { bytesText } from "../text/bytes-text.ts";
 import { volumes } from "../volume/state.ts";
 import { jsonBytes } from "../workload-spec/rules.ts";
 import type { Template } from "../workload-spec/spec.ts";
+import type { Usage } from "./shapes.ts";
 
 export interface Account {
   reserved: Reservation;
@@ -26,6 +27,13 @@ export const accountOf = (world: World, index: "node" | "tenant", key: string): 
   instances: world.countBy(placements, index, key),
 });
 
+/** The sum of these accounts, for readers. */
+export function usageOf(world: World, index: "node" | "tenant", keys: readonly string[]): Usage {
+  const accounts = keys.map((key) => accountOf(world, index, key));
+  const { cpuMillis, memoryBytes, diskBytes } = accounts.reduce((sum, { reserved }) => plus(sum, reserved), noReservation);
+  return { cpuMillis, memoryBytes, diskBytes, instances: accounts.reduce((sum, { instances }) => sum + instances, 0) };
+}
+
 export const charged = ({ reserved, instances }: Account, reservation: Reservation, times: 1 | -1 = 1): Account => ({
   reserved: plus(reserved, reservation, times),
   instances: instances + times,
@@ -34,7 +42,8 @@ export const charged = ({ reserved, instances }: Account, reservation: Reservati
 /** Why the tenant may not hold this much, or null. */
 export function quotaExcess(world: World, tenant: string, { reserved, instances }: Account): Reason | null {
   const quota = world.get(tenants, tenant)?.row.quota;
-  if (quota === undefined) return { reason: "tenant", detail: `there is no tenant ${tenant}` };
+  if (quota === undefined)
+    return { reason: "tenant", detail: `there is no tenant ${tenant}; to create it: aether tenant set ${tenant}` };
   const dimensions = [
     ["cpu", reserved.cpuMillis, quota.cpuMillis, (millis: number) => `${millis / 1_000} cores`],
     ["memory", reserved.memoryBytes, quota.memoryBytes, bytesText],

@@ -14,7 +14,9 @@ import { workloadEvents } from "../workload/events.ts";
 import { workloadBackup } from "../workload/restore.ts";
 import { evolveWorkload, workloads } from "../workload/state.ts";
 import { auctionRules } from "./auction-rules.ts";
+import { poolRoutes } from "./pool-routes.ts";
 import { workloadRoutes } from "./routes.ts";
+import { tenantRoutes } from "./tenant-routes.ts";
 import { volumeRules, workloadRules } from "./workload-rules.ts";
 
 export const workload = defineNoun({
@@ -22,7 +24,7 @@ export const workload = defineNoun({
   events: workloadEvents,
   commands: workloadRules,
   evolve: evolveWorkload,
-  routes: [workloadRoutes],
+  routes: [workloadRoutes, poolRoutes, tenantRoutes],
   backup: workloadBackup,
 });
 

@@ -96,7 +96,7 @@ class Planner {
     } else if (isBehind) {
       if (this.#mayTakeDown(current)) this.events.push(PlacementRestartOrdered.of(current.id, { run }));
     } else if (spec.type === "service" && this.#mustLeave(current)) {
-      if (older.length === 0 && this.#mayOverlap(current)) {
+      if (older.length === 0 && mayOverlap(this.#world, current)) {
         if (this.#surge-- > 0) this.#open(instance);
       } else if (this.#mayTakeDown(current)) this.#stop(current, "moved");
     }
@@ -132,16 +132,6 @@ class Planner {
     );
   }
 
-  /** One that does not serve has nothing to hand over. */
-  #mayOverlap(placement: Placement): boolean {
-    const { exclusive, tenant, reservation } = placement.row;
-    if (exclusive === true || !isReady(this.#world, placement)) return false;
-    return (
-      tenant === undefined ||
-      quotaExcess(this.#world, tenant, charged(accountOf(this.#world, "tenant", tenant), reservation)) === null
-    );
-  }
-
   #open(instance: Instance): void {
     const found = instance.finished === undefined ? vacancyOf(this.#world, this.#workload, instance, this.#now) : null;
     if (found === null) return;
@@ -152,4 +142,11 @@ class Planner {
   #stop({ id }: Placement, reason: StopReason): void {
     this.events.push(PlacementStopOrdered.of(id, { reason }));
   }
+}
+
+/** One that does not serve has nothing to hand over. */
+export function mayOverlap(world: World, placement: Placement): boolean {
+  const { exclusive, tenant, reservation } = placement.row;
+  if (exclusive === true || !isReady(world, placement)) return false;
+  return tenant === undefined || quotaExcess(world, tenant, charged(accountOf(world, "tenant", tenant), reservation)) === null;
 }

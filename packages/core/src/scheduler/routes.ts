@@ -3,17 +3,20 @@ import * as Schema from "effect/Schema";
 import type { Command } from "../kernel/command.ts";
 import { consistency, Count, listQuery, named, nextPage, TrueOrFalse, Written } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
+import { sees } from "../kernel/tenancy.ts";
 import { MovePlacement } from "../placement/commands.ts";
 import { placements } from "../placement/state.ts";
 import { DeleteVolume } from "../volume/commands.ts";
+import { volumes } from "../volume/state.ts";
 import { Resources, WorkloadSpec } from "../workload-spec/spec.ts";
 import * as commands from "../workload/commands.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { accountOf } from "./ledger.ts";
-import { InstanceShown, WorkloadShown, WorkloadSummary } from "./shapes.ts";
+import { InstanceShown, VolumeShown, WorkloadShown, WorkloadSummary } from "./shapes.ts";
 import { showInstance, showWorkload, summaryOf } from "./show.ts";
-import { noWorkload } from "./workload-rules.ts";
+import { visibleWorkload } from "./visibility.ts";
+import { noWorkload, userOfVolume } from "./workload-rules.ts";
 
 export const WorkloadsAnswer = named(
   "Workloads",
@@ -31,6 +34,7 @@ const verb = (word: string, summary: string, command: { unparsed(id: string, fie
   route({
     ...write,
     path: `/v1/workloads/{name}/${word}`,
+    tenants: "own",
     summary,
     params,
     command: (_world, request) => command.unparsed(request.params.name, {}),
@@ -41,6 +45,7 @@ export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.",
     method: "GET",
     path: "/v1/workloads",
     roles: readers,
+    tenants: "own",
     summary: "The workloads",
     description:
       "Sorted by name; each is at least as new as `index`. `removed=true` includes removed ones. `next` is the `after` of the next page.",
@@ -49,8 +54,8 @@ export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.",
     list: {
       name: "workloads",
       tables: [workloads],
-      show: (_rows, id, { query: { removed, tenant }, now }, world) => {
-        const workload = world.get(workloads, id);
+      show: (_rows, id, { query: { removed, tenant }, now, caller }, world) => {
+        const workload = visibleWorkload(world, caller, id);
         if (workload === undefined || (tenant !== undefined && workload.row.spec.tenant !== tenant)) return undefined;
         return isRemoved(workload.row.wanted) && removed !== "true" ? undefined : summaryOf(world, workload, now);
       },
@@ -60,13 +65,14 @@ export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.",
     method: "GET",
     path: "/v1/workloads/{name}",
     roles: readers,
+    tenants: "own",
     summary: "One workload with its instances",
     params,
     query: consistency,
     success: WorkloadShown,
     etag: true,
-    read: (world, { params: { name }, now }) => {
-      const workload = world.get(workloads, name);
+    read: (world, { params: { name }, now, caller }) => {
+      const workload = visibleWorkload(world, caller, name);
       return workload === undefined ? noWorkload(name) : showWorkload(world, workload, now);
     },
   }),
@@ -74,6 +80,7 @@ export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.",
     ...write,
     method: "PUT",
     path: "/v1/workloads/{name}",
+    tenants: "own",
     summary: "Create or update a workload, and run it",
     params,
     payload: Schema.Struct({ spec: WorkloadSpec }),
@@ -86,6 +93,7 @@ export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.",
   remove: route({
     ...write,
     path: "/v1/workloads/{name}/remove",
+    tenants: "own",
     summary: "Remove a workload; with `purge`, for good",
     params,
     payload: Schema.Struct(commands.removeFields),
@@ -114,10 +122,38 @@ export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.",
     params: { id: Schema.String },
     command: (_world, request) => MovePlacement.unparsed(request.params.id, {}),
   }),
+  volumes: route({
+    method: "GET",
+    path: "/v1/volumes",
+    roles: readers,
+    tenants: "own",
+    summary: "The volumes",
+    query: listQuery,
+    success: named("Volumes", Schema.Struct({ index: Count, volumes: Schema.Array(VolumeShown), ...nextPage })),
+    list: {
+      name: "volumes",
+      tables: [volumes],
+      show: (rows, id, { caller }, world): VolumeShown | undefined => {
+        const row = rows.get(volumes, id)?.row;
+        if (row === undefined || !sees(caller, row.tenant)) return undefined;
+        const { node, driver, sizeBytes, tenant, wanted } = row;
+        return {
+          id,
+          node,
+          driver,
+          sizeBytes,
+          tenant,
+          deleting: wanted === "deleted",
+          inUse: userOfVolume(world, id, node) !== undefined,
+        };
+      },
+    },
+  }),
   deleteVolume: route({
     ...write,
     method: "DELETE",
     path: "/v1/volumes/{id}",
+    tenants: "own",
     summary: "Delete a volume and its data",
     params: { id: Schema.String },
     command: (_world, request) => DeleteVolume.unparsed(request.params.id, {}),

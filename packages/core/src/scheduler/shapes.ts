@@ -87,6 +87,8 @@ const summary = {
 export const WorkloadSummary = named("WorkloadSummary", Schema.Struct(summary));
 export type WorkloadSummary = typeof WorkloadSummary.Type;
 
+const volume = { id: Text, node: Text, driver: Text, sizeBytes: Count, deleting: Schema.Boolean };
+
 export const WorkloadShown = named(
   "Workload",
   Schema.Struct({
@@ -97,7 +99,13 @@ export const WorkloadShown = named(
     instances: Schema.Array(InstanceShown),
     /** Other placements that have ended, newest first. Their nodes still have their logs. */
     earlier: Schema.Array(InstanceShown),
-    volumes: Schema.Array(Schema.Struct({ id: Text, node: Text, driver: Text, sizeBytes: Count, deleting: Schema.Boolean })),
+    volumes: Schema.Array(Schema.Struct(volume)),
   }),
 );
 export type WorkloadShown = typeof WorkloadShown.Type;
+
+export const Usage = named("Usage", Schema.Struct({ cpuMillis: Count, memoryBytes: Count, diskBytes: Count, instances: Count }));
+export type Usage = typeof Usage.Type;
+
+export const VolumeShown = named("Volume", Schema.Struct({ ...volume, tenant: TextOrNull, inUse: Schema.Boolean }));
+export type VolumeShown = typeof VolumeShown.Type;

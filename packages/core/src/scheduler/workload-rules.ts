@@ -1,13 +1,16 @@
 /** The rules of workloads and volumes. They stand here because they read placements, which build on both. */
-import { artifacts } from "../artifact/state.ts";
+import { artifacts, tagsFor } from "../artifact/state.ts";
 import { AuctionClosed } from "../auction/events.ts";
 import { auctions } from "../auction/state.ts";
 import { reject, type Command, type Decide, type Decision, type Rejection } from "../kernel/command.ts";
-import type { DomainEvent } from "../kernel/event.ts";
+import type { DomainEvent, Identity } from "../kernel/event.ts";
+import { sees, tenantOf } from "../kernel/tenancy.ts";
 import type { World } from "../kernel/world.ts";
+import { actorRefusal } from "../operator/decide.ts";
 import { PlacementRetired } from "../placement/events.ts";
-import { placements, workloadOf } from "../placement/state.ts";
-import { tenants } from "../tenant/state.ts";
+import { placements, workloadOf, type Placement } from "../placement/state.ts";
+import { specRefusal } from "../tenant/policy.ts";
+import { noTenant, tenants } from "../tenant/state.ts";
 import { DeleteVolume, ReportVolume } from "../volume/commands.ts";
 import { VolumeDeleted, VolumeDeletionOrdered } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
@@ -21,17 +24,22 @@ import { workloads } from "../workload/state.ts";
 import { allows, isRemoved, type Step } from "../workload/transitions.ts";
 import { instancesOf, type Workload } from "./instances.ts";
 import { planOf } from "./plan.ts";
+import { visibleWorkload } from "./visibility.ts";
 
 const nothing: Decision = { events: [] };
 const workloadsMax = 100_000;
+const tenantWorkloadsMax = 1_000;
 const stepsMax = 1_000;
 
 export const noWorkload = (name: string): Rejection =>
   reject("not_found", `there is no workload ${name}`, "aether workload list shows the workloads");
 
 export const workloadRules = [
-  commands.DeclareWorkload.decidedBy((world, { id, spec }) => {
-    const refusal = refusalOf(world, id, spec);
+  commands.DeclareWorkload.decidedBy((world, { id, spec: given }, context) => {
+    const tenant = tenantOf(context.actor);
+    const spec = tenant === undefined ? given : { tenant, ...given };
+    const refusal =
+      actorRefusal(world, context) ?? tenantRefusal(world, context.actor, id, spec) ?? refusalOf(world, context.actor, id, spec);
     if (refusal !== null) return refusal;
     const changes = eventsTo(id, world.get(workloads, id)?.row, { spec, state: "running" });
     // The reasons on record are those of another spec.
@@ -40,8 +48,10 @@ export const workloadRules = [
     };
   }),
   commands.StartWorkload.decidedBy(
-    withWorkload((workload, _command, world) => {
+    withWorkload((workload, _command, world, actor) => {
       const { wanted, outcome, spec } = workload.row;
+      const refusal = specRefusal(world, actor, spec);
+      if (refusal !== null) return refusal;
       if (wanted !== "running" || (outcome !== null && spec.schedule === undefined))
         return step(workload, events.WorkloadStarted);
       if (outcome !== null) return nothing;
@@ -55,7 +65,12 @@ export const workloadRules = [
   commands.StopWorkload.decidedBy(
     withWorkload((workload) => (workload.row.wanted === "stopped" ? nothing : step(workload, events.WorkloadStopped))),
   ),
-  commands.RestartWorkload.decidedBy(withWorkload((workload) => step(workload, events.WorkloadRestarted))),
+  commands.RestartWorkload.decidedBy(
+    withWorkload(
+      (workload, _command, world, actor) =>
+        specRefusal(world, actor, workload.row.spec) ?? step(workload, events.WorkloadRestarted),
+    ),
+  ),
   commands.RecoverWorkload.decidedBy(
     withWorkload((workload) => (isRemoved(workload.row.wanted) ? step(workload, events.WorkloadRecovered) : nothing)),
   ),
@@ -80,11 +95,11 @@ export const workloadRules = [
 ];
 
 export const volumeRules = [
-  DeleteVolume.decidedBy((world, { id }) => {
+  DeleteVolume.decidedBy((world, { id }, { actor }) => {
     const [row, workload] = [world.get(volumes, id)?.row, workloadOf(id)];
-    if (row === undefined)
-      return reject("not_found", `there is no volume ${id}`, "aether workload show NAME lists a workload's volumes");
-    const user = world.by(placements, "node", row.node).find((each) => id.startsWith(`${each.row.workload}.${each.row.slot}.`));
+    if (row === undefined || !sees(actor, row.tenant))
+      return reject("not_found", `there is no volume ${id}`, "see: aether volume list");
+    const user = userOfVolume(world, id, row.node);
     if (user !== undefined)
       return reject("conflict", `${user.id} may be using volume ${id}`, `stop it first: aether workload stop ${workload}`);
     return row.wanted === "deleted" ? nothing : { events: [VolumeDeletionOrdered.of(id, {})] };
@@ -97,7 +112,23 @@ export const volumeRules = [
   }),
 ];
 
-function refusalOf(world: World, id: string, spec: WorkloadSpec): Rejection | null {
+export const userOfVolume = (world: World, id: string, node: string): Placement | undefined =>
+  world.by(placements, "node", node).find(({ row }) => id.startsWith(`${row.workload}.${row.slot}.`));
+
+/** What holds only for a tenant's people. */
+function tenantRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
+  const [tenant, row] = [tenantOf(actor), world.get(workloads, id)?.row];
+  if (tenant === undefined) return null;
+  if (spec.tenant !== tenant)
+    return reject("forbidden", `you may run workloads only for tenant ${tenant}`, "leave the tenant out of the file");
+  if (row !== undefined && row.spec.tenant !== tenant)
+    return reject("conflict", `the name ${id} is taken`, "choose another with --name");
+  if (row === undefined && world.countBy(workloads, "tenant", tenant) >= tenantWorkloadsMax)
+    return reject("too_large", `a tenant has at most ${tenantWorkloadsMax} workloads`, "purge some first");
+  return specRefusal(world, actor, spec);
+}
+
+function refusalOf(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
   const row = world.get(workloads, id)?.row;
   const faults = specFaults(spec);
   if (faults[0] !== undefined)
@@ -111,9 +142,8 @@ function refusalOf(world: World, id: string, spec: WorkloadSpec): Rejection | nu
     );
   if (row === undefined && world.count(workloads) >= workloadsMax)
     return reject("too_large", `a cluster has at most ${workloadsMax} workloads`, "purge some first");
-  if (spec.tenant !== undefined && world.get(tenants, spec.tenant) === undefined)
-    return reject("not_found", `there is no tenant ${spec.tenant}`, "create it first");
-  const missing = artifactsOf(spec.template).find(({ digest }) => world.get(artifacts, digest) === undefined);
+  if (spec.tenant !== undefined && world.get(tenants, spec.tenant) === undefined) return noTenant(spec.tenant);
+  const missing = artifactsOf(spec.template).find(({ digest }) => tagsFor(actor, world.get(artifacts, digest)?.row).length === 0);
   if (missing !== undefined)
     return reject("not_found", `there is no artifact ${missing.digest}`, "aether artifact upload FILE adds one");
   for (const volume of world.by(volumes, "workload", id)) {
@@ -128,10 +158,14 @@ function refusalOf(world: World, id: string, spec: WorkloadSpec): Rejection | nu
   return null;
 }
 
-function withWorkload<C extends Command>(rule: (workload: Workload, command: C, world: World) => Decision): Decide<C> {
-  return (world, command) => {
-    const workload = world.get(workloads, command.id);
-    return workload === undefined ? noWorkload(command.id) : rule(workload, command, world);
+function withWorkload<C extends Command>(
+  rule: (workload: Workload, command: C, world: World, actor: Identity) => Decision,
+): Decide<C> {
+  return (world, command, context) => {
+    const workload = visibleWorkload(world, context.actor, command.id);
+    return workload === undefined
+      ? noWorkload(command.id)
+      : (actorRefusal(world, context) ?? rule(workload, command, world, context.actor));
   };
 }
 

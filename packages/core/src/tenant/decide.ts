@@ -1,5 +1,11 @@
+import { untagged } from "../artifact/decide.ts";
+import { artifacts, usersOf } from "../artifact/state.ts";
 import { isSameJson } from "../kernel/canonical-json.ts";
 import { reject } from "../kernel/command.ts";
+import type { DomainEvent } from "../kernel/event.ts";
+import { tenantOf } from "../kernel/tenancy.ts";
+import { OperatorRevoked } from "../operator/events.ts";
+import { peopleOf } from "../operator/view.ts";
 import { workloads } from "../workload/state.ts";
 import { RemoveTenant, SetTenant } from "./commands.ts";
 import { TenantRemoved, TenantSet } from "./events.ts";
@@ -12,9 +18,27 @@ export const tenantRules = [
     return { events: isSameJson(world.get(tenants, id)?.row, tenant) ? [] : [TenantSet.of(id, { tenant })] };
   }),
   RemoveTenant.decidedBy((world, { id }) => {
-    if (world.get(tenants, id) === undefined) return reject("not_found", `there is no tenant ${id}`);
+    if (world.get(tenants, id) === undefined) return reject("not_found", `there is no tenant ${id}`, "see: aether tenant list");
     if (world.countBy(workloads, "tenant", id) > 0)
-      return reject("conflict", `tenant ${id} has workloads`, "remove and purge them first");
-    return { events: [TenantRemoved.of(id, {})] };
+      return reject(
+        "conflict",
+        `tenant ${id} has workloads`,
+        `purge them first; see: aether workload list --removed --tenant ${id}`,
+      );
+    // Nothing is left for a later tenant of this name to inherit.
+    const events: DomainEvent[] = peopleOf(world, id).map((name) =>
+      OperatorRevoked.of(name, { reason: "the tenant was removed" }),
+    );
+    for (const { id: digest, row } of world.by(artifacts, "tenant", id)) {
+      const [own, [user]] = [row.tags.filter((tag) => tenantOf(tag) === id), usersOf(world, digest)];
+      if (user !== undefined && own.length === row.tags.length)
+        return reject(
+          "conflict",
+          `workload ${user} uses an artifact of tenant ${id}`,
+          "upload it under another name first: aether artifact upload FILE",
+        );
+      events.push(...untagged(digest, own));
+    }
+    return { events: [...events, TenantRemoved.of(id, {})] };
   }),
 ];

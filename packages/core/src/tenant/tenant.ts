@@ -1,7 +1,7 @@
 import { declaredBackup } from "../kernel/declared-backup.ts";
 import { defineNoun } from "../kernel/noun.ts";
 import { tenantRules } from "./decide.ts";
-import { Tenant, tenantEvents, TenantRemoved, TenantSet } from "./events.ts";
+import { Tenant, tenantEvents, TenantSet } from "./events.ts";
 import { evolveTenant, tenants } from "./state.ts";
 
 export const tenant = defineNoun({
@@ -13,6 +13,6 @@ export const tenant = defineNoun({
     "tenants",
     Tenant,
     (id, row) => TenantSet.of(id, { tenant: row }),
-    (id) => TenantRemoved.of(id, {}),
+    () => "a restore removes no tenants: their people and removed workloads stay",
   ),
 });

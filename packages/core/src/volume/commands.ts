@@ -11,4 +11,10 @@ export const ReportVolume = defineCommand({
   fields: { stamp: Stamp, state: Schema.Struct({ deleted: Index }) },
 });
 /** Its instance starts with an empty one next time, on any node. */
-export const DeleteVolume = defineCommand({ type: "DeleteVolume", roles: ["operator"], id: text(128), fields: {} });
+export const DeleteVolume = defineCommand({
+  type: "DeleteVolume",
+  roles: ["operator"],
+  tenants: "own",
+  id: text(128),
+  fields: {},
+});

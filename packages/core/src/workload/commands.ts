@@ -2,7 +2,7 @@ import * as Schema from "effect/Schema";
 import { defineCommand } from "../kernel/define.ts";
 import { Name, WorkloadSpec } from "../workload-spec/spec.ts";
 
-const operator = { roles: ["operator"], id: Name } as const;
+const operator = { roles: ["operator"], tenants: "own", id: Name } as const;
 
 /** `purge`: for good. `volumes`: consent that a purge deletes them. */
 export const removeFields = { purge: Schema.optionalKey(Schema.Boolean), volumes: Schema.optionalKey(Schema.Boolean) };

@@ -10,6 +10,8 @@ import { allows, workloadTransitions, type Step, type Wanted } from "./transitio
 export interface WorkloadRow {
   readonly spec: WorkloadSpec;
   readonly wanted: Wanted;
+  /** The index of its first entry. Earlier entries under its name are about another workload. */
+  readonly created: number;
   /** When an operator last changed it. */
   readonly since: number;
   readonly revision: number;
@@ -47,9 +49,9 @@ export const templateAt = (row: WorkloadRow, revision: number): Template | undef
 export function evolveWorkload(
   row: WorkloadRow | undefined,
   event: WorkloadEvent,
-  { at }: EventContext,
+  { at, index }: EventContext,
 ): WorkloadRow | undefined {
-  if (event.type === "WorkloadDeclared") return declared(row, event.spec, at);
+  if (event.type === "WorkloadDeclared") return declared(row, event.spec, at, index);
   if (row === undefined) throw new Error(`${event.type} of workload ${event.id}, which does not exist`);
   switch (event.type) {
     case "WorkloadStarted":
@@ -78,11 +80,12 @@ export function evolveWorkload(
   }
 }
 
-function declared(before: WorkloadRow | undefined, spec: WorkloadSpec, since: number): WorkloadRow {
+function declared(before: WorkloadRow | undefined, spec: WorkloadSpec, since: number, created: number): WorkloadRow {
   if (before === undefined)
     return {
       spec,
       wanted: "running",
+      created,
       since,
       revision: 1,
       earlier: [],

@@ -157,14 +157,18 @@ export class ArtifactFolder {
   }
 }
 
-export async function digestOfFile(path: string, signal?: AbortSignal): Promise<string> {
-  const hash = createHash("sha256");
+export async function digestOfFile(path: string, signal?: AbortSignal, prefix = ""): Promise<string> {
+  const hash = createHash("sha256").update(prefix);
   for await (const part of partsOfFile(path, 0)) {
     signal?.throwIfAborted();
     hash.update(part);
   }
   return `sha256:${hash.digest("hex")}`;
 }
+
+/** Shows that a tenant has the content, and not only its digest. */
+export const proofOfFile = (path: string, tenant: string, signal?: AbortSignal): Promise<string> =>
+  digestOfFile(path, signal, `${tenant}\n`);
 
 /** Each part is valid until the next is asked for. */
 export async function* partsOfFile(path: string, offset: number): AsyncGenerator<Uint8Array> {

@@ -8,7 +8,7 @@ import { parseAddress } from "@aether/core/kernel/address";
 import { artifacts } from "@aether/core/artifact/state";
 import { joinedMembers, type JoinedMember } from "@aether/core/node/state";
 import type { Remote } from "@aether/store/git/remote";
-import { ArtifactFolder, type ArtifactSource } from "../agent/artifact-folder.ts";
+import { ArtifactFolder, proofOfFile, type ArtifactSource } from "../agent/artifact-folder.ts";
 import { requestRange, silenceMs } from "../agent/artifact-request.ts";
 import type { OperationDeps } from "../gateway/operations.ts";
 import { tlsAgent, type ClientTlsOptions } from "../identity/tls.ts";
@@ -32,6 +32,7 @@ export interface ArtifactParts extends OperationDeps {
 const answerMs = 1_000;
 const askMs = 5_000;
 const servedVerifiedMs = 60_000;
+const proofsMax = 1_000;
 const connectionsMax = 32;
 
 export class ArtifactService {
@@ -49,6 +50,7 @@ export class ArtifactService {
   readonly #http: PeerHttp;
   readonly #downloads: Agent;
   readonly #jobs = new Map<string, Promise<boolean>>();
+  readonly #proofs = new Map<string, string>();
 
   constructor(parts: ArtifactParts) {
     this.parts = parts;
@@ -90,6 +92,18 @@ export class ArtifactService {
         return true;
       }),
     );
+  }
+
+  /** What a tenant must present for this member's copy; undefined while that is being computed. */
+  async proofOf(digest: string, tenant: string): Promise<string | undefined> {
+    const key = `proof ${digest} ${tenant}`;
+    if (this.#proofs.size > proofsMax) this.#proofs.clear();
+    if (!this.#proofs.has(key))
+      await this.#poll(key, async () => {
+        this.#proofs.set(key, await proofOfFile(this.folder.fileOf(digest), tenant, this.signal));
+        return true;
+      });
+    return this.#proofs.get(key);
   }
 
   /** Starts {@link obtain}, and tells how far it is. */

@@ -8,6 +8,7 @@ import { artifacts } from "@aether/core/artifact/state";
 import { theCluster } from "@aether/core/cluster/state";
 import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { Identity } from "@aether/core/kernel/event";
+import { qualified, tenantOf } from "@aether/core/kernel/tenancy";
 import type { World } from "@aether/core/kernel/world";
 import { holderOfNumber } from "@aether/core/node/state";
 import type { EventStore } from "@aether/store/types";
@@ -19,11 +20,14 @@ import type { ArtifactService } from "./service.ts";
 export async function advanceUpload(
   service: ArtifactService,
   digest: string,
-  request: UploadRequest,
+  given: UploadRequest,
   caller: Identity,
 ): Promise<Upload | Rejection> {
   const { parts, folder } = service;
-  const { bytes } = request;
+  const [{ bytes, tag, proof }, tenant] = [given, tenantOf(caller)];
+  if (tenant !== undefined && (tag === undefined || (tenantOf(tag) ?? tenant) !== tenant))
+    return reject("forbidden", `you may upload only under a name of tenant ${tenant}`, "give a name without @");
+  const request = tag === undefined ? given : { bytes, tag: { ...tag, name: qualified(tag.name, tenant) } };
   const at = await readPoint(parts, "linearizable");
   const refusal = typeof at === "number" ? uploadRefusal(parts.store.world, digest, request) : at;
   if (refusal !== null) return refusal;
@@ -36,6 +40,12 @@ export async function advanceUpload(
     }
     if ((await folder.sizeOf(digest)) !== bytes)
       return reject("invalid", `the content of this digest does not have ${bytes} bytes`);
+    if (tenant !== undefined) {
+      const expected = await service.proofOf(digest, tenant);
+      if (expected === undefined) return { state: "copying", received: bytes, copies: [] };
+      if (proof !== expected)
+        return reject("forbidden", "the proof does not match the content", "aether artifact upload FILE sends it");
+    }
   } catch (error) {
     return diskRefusal(parts.node, error);
   }

@@ -5,6 +5,7 @@ import { memberMetrics } from "../metrics/member-metrics.ts";
 import { accessHandlers } from "../server/access-handlers.ts";
 import { agentHandlers } from "../server/agent-handlers.ts";
 import { artifactHandlers } from "../server/artifact-handlers.ts";
+import { auctionHandlers } from "../server/auction-handlers.ts";
 import { backupHandlers } from "../server/backup-handlers.ts";
 import { declaredHandlers } from "../server/declared-handlers.ts";
 import { provide, type Handler } from "../server/handler.ts";
@@ -30,7 +31,7 @@ export const daemonHandlers = (): Handler<Aetherd>[] => [
   ...whileRunning(backupHandlers(), (s) => s.operations),
   ...whileRunning(artifactHandlers, (s) => s.artifacts),
   ...whileRunning(operatorHandlers, (s, d) => ({ ...s.operations, authority: () => d.tls.authority() })),
-  ...whileRunning(agentHandlers, (s) => ({ ...s.operations, agents: s.agents })),
+  ...whileRunning([...agentHandlers, ...auctionHandlers], (s) => ({ ...s.operations, agents: s.agents })),
   ...whileRunning(upgradeHandlers, upgradeParts),
   ...whileRunning(streamHandlers(), (s) => s.streams),
   ...whileRunning(accessHandlers(), (s) => s.access),

@@ -11,7 +11,7 @@ import { dirname, join } from "node:path";
 import { domainsFault } from "@aether/cloud/certificates/issuer";
 import type { Role } from "@aether/core/kernel/event";
 import type { JsonGeneralName } from "@peculiar/x509";
-import { identityUri, isClusterId, isPrincipalName, issueUri } from "./certificate-identity.ts";
+import { identityUri, isClusterId, isNameOf, issueUri } from "./certificate-identity.ts";
 import { sign } from "./signing.ts";
 
 /** PEM texts; the key is PKCS#8. */
@@ -209,7 +209,7 @@ function freshSerial(): string {
 
 function checkRequest(r: IssueRequest): void {
   if (!isClusterId(r.clusterId)) throw new RangeError(`cluster id ${JSON.stringify(r.clusterId)} is not 32 hex digits`);
-  if (!isPrincipalName(r.name)) throw new RangeError(`${JSON.stringify(r.name)} cannot be a name in a certificate`);
+  if (!isNameOf(r.role, r.name)) throw new RangeError(`${JSON.stringify(r.name)} cannot be a name in a certificate`);
   if (!(Number.isInteger(r.days) && r.days >= 1 && r.days <= daysMax))
     throw new RangeError(`days must be 1..${daysMax}, not ${r.days}`);
   if (r.hosts.length > hostsMax) throw new RangeError(`${r.hosts.length} hosts in one certificate, at most ${hostsMax}`);

@@ -5,7 +5,7 @@ import * as Schema from "effect/Schema";
 import { noArtifact } from "@aether/core/artifact/find";
 import { digestPattern, partBytes } from "@aether/core/artifact/names";
 import { artifactRoutes, partQuery } from "@aether/core/artifact/routes";
-import { artifacts } from "@aether/core/artifact/state";
+import { artifacts, tagsFor } from "@aether/core/artifact/state";
 import { reject } from "@aether/core/kernel/command";
 import { sendArtifact } from "../artifacts/serve.ts";
 import type { ArtifactService } from "../artifacts/service.ts";
@@ -21,9 +21,11 @@ export const artifactHandlers: readonly Handler<ArtifactService>[] = [
   handle(routes.upload, (service, { params, payload, caller }) => advanceUpload(service, params.digest, payload, caller)),
   handleRaw(routes.append, receivePart),
   handleRaw(routes.download, (service, { call, req, res }) => sendArtifact(service, digestIn(call.url), req, res)),
-  handle(routes.copies, async (service, { params: { digest } }) => {
+  handle(routes.copies, async (service, { params: { digest }, caller }) => {
     const row = service.parts.store.world.get(artifacts, digest)?.row;
-    return row === undefined ? noArtifact(digest) : { copies: await service.holdEverywhere(digest, row.bytes) };
+    return row === undefined || tagsFor(caller, row).length === 0
+      ? noArtifact(digest)
+      : { copies: await service.holdEverywhere(digest, row.bytes) };
   }),
   handle(routes.onlyOn, async (service, { params }) => ({ digests: await service.onlyOn(params.name) })),
   handle(routes.held, async ({ folder }) => ({ digests: await folder.held() })),

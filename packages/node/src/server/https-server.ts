@@ -9,6 +9,7 @@ import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
 import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { Identity } from "@aether/core/kernel/event";
+import { tenantOf } from "@aether/core/kernel/tenancy";
 import type { PeerIdentity } from "../identity/certificate-identity.ts";
 import { guardServer, identityOf } from "../identity/guard.ts";
 import { serverTls, type TlsMaterial } from "../identity/tls.ts";
@@ -147,7 +148,7 @@ function admit(
   if (url === null) return refuse(reject("invalid", "the request's path is not a path", ""));
   const method = req.method ?? "GET";
   const address = plainAddress(req.socket.remoteAddress ?? "");
-  const verdict = judge(caller.role, method, url.pathname);
+  const verdict = judge(caller.role, method, url.pathname, tenantOf(caller));
   if (verdict.v === "open") return enter({ caller, url, route: verdict.route, door: verdict.route, address });
   if (verdict.v === "noSuchPath") return refuse(reject("not_found", `there is nothing at ${url.pathname}`, "see /openapi.json"));
   if (verdict.v === "noSuchMethod") {
@@ -155,6 +156,14 @@ function admit(
     return refuse(reject("invalid", `${method} is not possible on ${url.pathname}`, `it takes ${allow}`), { allow });
   }
   o.onRefused(`${method} ${verdict.route.path}`, `${caller.role}:${caller.name}`, address);
+  if (tenantOf(caller) !== undefined && verdict.route.tenants === undefined)
+    return refuse(
+      reject(
+        "forbidden",
+        `the people of tenant ${tenantOf(caller)} may not ${method} ${url.pathname}`,
+        "ask an operator of the cluster",
+      ),
+    );
   const who = `a certificate of role ${caller.role}`;
   const hint = `it takes one of role ${verdict.route.roles.join(" or ")}${verdict.route.roles.includes("operator") ? ": ask an operator" : ""}`;
   refuse(reject("forbidden", `${who} may not ${method} ${url.pathname}`, hint));

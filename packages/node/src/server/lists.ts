@@ -1,8 +1,11 @@
 /** The reads whose answers may be long. Each says how to get its items; long-answer.ts fetches them as the client reads. */
 import { auditLimitMax } from "@aether/core/api/log-routes";
 import { reject, type Rejection } from "@aether/core/kernel/command";
+import type { Identity } from "@aether/core/kernel/event";
 import type { RouteList } from "@aether/core/kernel/route";
+import { tenantOf } from "@aether/core/kernel/tenancy";
 import { tableName, type Stored, type World } from "@aether/core/kernel/world";
+import { ownerOf, ownEvents } from "@aether/core/scheduler/visibility";
 import { readTurns } from "@aether/store/turns";
 import type { EventStore, IdRange, Listing } from "@aether/store/types";
 import { entryBatches } from "../http/entry-batches.ts";
@@ -94,23 +97,39 @@ function* byId(listings: readonly Listing[]): Generator<readonly [string, readon
 }
 
 /** The entries about one thing, oldest first, from an index on. */
-export async function listHistory(d: OperationDeps, noun: string, id: string, query: LogPage): Promise<LongAnswer | Rejection> {
+export async function listHistory(
+  d: OperationDeps,
+  noun: string,
+  id: string,
+  query: LogPage,
+  caller?: Identity,
+): Promise<LongAnswer | Rejection> {
   if (d.registry.noun(noun) === undefined) {
     return reject("not_found", `there is no noun ${noun}`, `known: ${d.registry.nouns.map((n) => n.name).join(", ")}`);
   }
   const at = await readPoint(d, query.consistency ?? "linearizable");
   if (typeof at !== "number") return at;
+  const since =
+    caller === undefined || tenantOf(caller) === undefined ? 1 : ownerOf(d.store.world, caller, noun, id)?.row.created;
+  if (since === undefined) return reject("not_found", `your tenant has no ${noun} ${id}`, "see: aether workload list");
   const [index, first] = [d.store.applied, d.store.stats().historyFirst];
   const range = {
-    from: Math.max(first, query.from ?? 1),
+    from: Math.max(first, since, query.from ?? 1),
     to: index,
     limit: query.limit ?? historyLimitDefault,
     thing: `${noun}/${id}`,
   };
   async function* batches(): AsyncGenerator<Iterable<unknown>> {
-    for await (const entries of entryBatches(d.store, range)) yield entries.map(showEntry);
+    for await (const entries of entryBatches(d.store, range))
+      yield entries.map((entry) => entryFor(d.store.world, caller, entry));
   }
   return { head: { index, first }, name: "entries", batches: batches() };
+}
+
+/** The entry with the events that the caller may see. */
+export function entryFor(world: World, caller: Identity | undefined, entry: Parameters<typeof showEntry>[0]) {
+  const isConfined = caller !== undefined && tenantOf(caller) !== undefined;
+  return { ...showEntry(entry), events: isConfined ? ownEvents(world, caller, entry.index, entry.events) : entry.events };
 }
 
 /** Raw entries and the chain digests around them, data in base64, so that a reader can prove the range alone. */

@@ -9,7 +9,7 @@ import { listAudit, listHistory } from "./lists.ts";
 export function logHandlers(): Handler<OperationDeps>[] {
   let feeds = 0;
   return [
-    handleLong(logRoutes.routes.history, (d, { params, query }) => listHistory(d, params.noun, params.id, query)),
+    handleLong(logRoutes.routes.history, (d, { params, query, caller }) => listHistory(d, params.noun, params.id, query, caller)),
     handleLong(logRoutes.routes.audit, (d, { query }) => listAudit(d, query)),
     handleRaw(feedRoutes.routes.events, ({ store }, { res, call }) => {
       const query = parseFeedQuery(call.url.searchParams);

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { allRoutes } from "@aether/core/api/routes";
+import { allRoutes, routeGroups } from "@aether/core/api/routes";
 import { roles } from "@aether/core/kernel/event";
 import { fillPath } from "@aether/core/kernel/route";
 import { judge } from "./route-policy.ts";
@@ -28,6 +28,32 @@ describe("role × route", () => {
       expect(may).not.toMatch(/^GET \/v1\/(?!health\/).*: .*agent/);
       expect(may).not.toMatch(/ \/v1\/peer\/.*: .*(operator|viewer|agent)/);
     }
+  });
+
+  it("gives a tenant's people these routes and no others", () => {
+    const open = (role: "operator" | "viewer"): string =>
+      routeGroups
+        .flatMap(({ name, routes }) => {
+          const keys = Object.entries(routes).flatMap(([key, { method, path }]) =>
+            judge(
+              role,
+              method,
+              fillPath(path, () => "x"),
+              "shop",
+            ).v === "open"
+              ? key
+              : [],
+          );
+          return keys.length === 0 ? [] : `${name}: ${keys.join(" ")}`;
+        })
+        .join("; ");
+    expect(open("viewer")).toBe(
+      "operators: renew; access: logs; artifacts: list get copies; workloads: list get volumes; tenants: list get; log: history auction",
+    );
+    expect(open("operator")).toBe(
+      "operators: renew; access: logs exec; artifacts: list get remove copies upload append; " +
+        "workloads: list get declare stop start restart recover remove volumes deleteVolume; tenants: list get; log: history auction",
+    );
   });
 
   it("has no route for a path or a method that nobody named", () => {

@@ -6,7 +6,9 @@ import { accessRoutes, type AccessRequest, type LogsRequest, type StreamOrder } 
 import { agents, standingOf } from "@aether/core/agent/state";
 import { reject, type Rejection } from "@aether/core/kernel/command";
 import { fillPath } from "@aether/core/kernel/route";
+import { sees } from "@aether/core/kernel/tenancy";
 import { placements } from "@aether/core/placement/state";
+import { execRefusal } from "@aether/core/tenant/policy";
 import type { EventStore } from "@aether/store/types";
 import type { WebSocket } from "ws";
 import { openHop } from "../client/open-hop.ts";
@@ -65,9 +67,12 @@ export class StreamService {
     const read = await this.#p.gateway.barrier(barrierMs);
     if (typeof read !== "number") return read;
     const { placement } = request;
-    const row = this.#p.store.world.get(placements, placement)?.row;
-    if (row?.workload !== workload)
+    const { world } = this.#p.store;
+    const row = world.get(placements, placement)?.row;
+    if (row?.workload !== workload || !sees({ name: by }, row.tenant))
       return reject("not_found", `${workload} has no placement ${placement}`, "aether workload list");
+    const refusal = request.t === "logs" ? null : execRefusal(world, { name: by }, row);
+    if (refusal !== null) return refusal;
     const { node } = row;
     const agent = await this.#find(node);
     if (agent === null) return reject("not_ready", `its node ${node} does not answer`, `aether node show ${node}`);

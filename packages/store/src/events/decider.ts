@@ -11,6 +11,7 @@ import type { Command, CommandType, Rejection } from "@aether/core/kernel/comman
 import { nameAtLevel, type DomainEvent, type EntryPayload, type RecordedRequest } from "@aether/core/kernel/event";
 import type { Noun } from "@aether/core/kernel/noun";
 import { asWritten, namesOf, type Registry } from "@aether/core/kernel/registry";
+import { tenantOf } from "@aether/core/kernel/tenancy";
 import type { World } from "@aether/core/kernel/world";
 import { invariant } from "@aether/raft/errors";
 import type { Index, Refusal, Role, Term } from "@aether/raft/types";
@@ -145,8 +146,9 @@ export class Decider {
   private admit(s: Submission, known: KnownCommand | undefined): Rejection | null {
     if (known === undefined) return unknownCommand(s.command);
     const { command, actor } = s;
-    if (!known.type.roles.includes(actor.role)) {
-      const who = known.type.roles.join(" or ");
+    const isBeyondTenant = known.type.tenants === undefined && tenantOf(actor) !== undefined;
+    if (isBeyondTenant || !known.type.roles.includes(actor.role)) {
+      const who = known.type.roles.join(" or ") + (isBeyondTenant ? " of the whole cluster" : "");
       const denied = reject("forbidden", `${actor.role} ${actor.name} may not issue ${command.type}`, `it takes the role ${who}`);
       this.parts.options.onDenied?.(s, denied);
       return denied;

@@ -190,6 +190,11 @@ describe("who may ask", () => {
     expect(denied).toEqual(["viewer vera: forbidden FillBox", "agent a1: forbidden MoveAll"]);
   });
 
+  it("is none of a tenant's people, unless the command says so", async () => {
+    await leading();
+    expect(reasonOf(await member.ask(fill("a", 1), null, { name: "deploy@shop", role: "operator" }))).toBe("forbidden");
+  });
+
   it("an event newer than the cluster's feature level is not written", async () => {
     let level = 1;
     await leading({ featureLevel: () => level });

@@ -1,0 +1,118 @@
+/** `aether pool set|list|show|remove`. */
+import { GroupName } from "@aether/core/agent-token/profile";
+import { apiPaths } from "@aether/core/api/client-paths";
+import { Pool } from "@aether/core/pool/events";
+import { defaultPool } from "@aether/core/pool/state";
+import type { PoolImpact, PoolShown, PoolSummary } from "@aether/core/scheduler/pool-routes";
+import type { Api, Written } from "../context/api.ts";
+import { labelsText, parseLabel } from "../node/profile.ts";
+import type { Invocation, Run } from "../shell/command.ts";
+import { confirm } from "../shell/confirm.ts";
+import { counted } from "../shell/counted.ts";
+import { exit, usage } from "../shell/failure.ts";
+import { printResult } from "../shell/result.ts";
+import type { Shell } from "../shell/shell.ts";
+import { renderTable, type Column } from "../shell/table.ts";
+import { factLines } from "../workload/spec-text.ts";
+import { withWorkloads } from "../workload/with-workloads.ts";
+import { conditional, nameOf, orNew, parseList, parseNumber, withFlags, type FieldFlags } from "./change.ts";
+import { usageColumns } from "./usage.ts";
+
+const ruleFlags: FieldFlags<Pool> = {
+  selector: ["selector", (text) => Object.fromEntries(parseList(text).map(parseLabel))],
+  cpuOvercommit: ["cpu-overcommit", parseNumber],
+  memoryOvercommit: ["memory-overcommit", parseNumber],
+  balloonOvercommit: ["balloon-overcommit", parseNumber],
+  hostReservePercent: ["host-reserve", (text) => parseNumber(text.replace(/ ?%$/, ""))],
+  weights: ["weights", parseWeights],
+  preemption: ["preemption", (text) => text === "on"],
+  biddersMax: ["max-bidders", parseNumber],
+};
+
+export const set: Run = (call, shell) =>
+  withWorkloads(call, shell, async ({ api }) => {
+    const name = nameOf(call, GroupName);
+    const before = await readPool(api, name).catch(orNew);
+    const rules = withFlags(call, before?.rules ?? defaultPool, Pool.fields, ruleFlags);
+    const impact = await confirmImpact(api, rules.selector, call, shell);
+    const { changed } = await api.call<Written>("PUT", apiPaths.pools.set(name), { ...conditional(call, before), body: rules });
+    const pool = await readPool(api, name);
+    const empty = pool.nodes === 0 ? `; to add one: aether node label NODE --pool ${name}` : "";
+    printResult(
+      call,
+      shell,
+      { ...pool, changed, impact },
+      `pool ${name} is ${changed ? "set" : "unchanged"}, with ${counted(pool.nodes, "node")}${empty}`,
+    );
+    return exit.done;
+  });
+
+export const remove: Run = (call, shell) =>
+  withWorkloads(call, shell, async ({ api }) => {
+    const name = nameOf(call, GroupName);
+    const before = await readPool(api, name);
+    const impact = await confirmImpact(api, {}, call, shell);
+    const { index } = await api.call<Written>("DELETE", apiPaths.pools.remove(name), conditional(call, before));
+    const nodes = (await readPool(api, name).catch(orNew))?.nodes ?? 0;
+    const words =
+      nodes === 0 ? `pool ${name} is removed` : `pool ${name} has the default rules again, and keeps ${counted(nodes, "node")}`;
+    printResult(call, shell, { name, index, nodes, impact }, words);
+    return exit.done;
+  });
+
+const columns: readonly Column<PoolSummary>[] = [
+  { title: "NAME", cell: ({ name }) => name },
+  { title: "NODES", cell: ({ nodes }) => String(nodes), right: true },
+  ...usageColumns<PoolSummary>(({ reserved }) => reserved),
+  { title: "PREEMPTION", cell: ({ rules }) => (rules.preemption ? "on" : "off"), wide: true },
+  { title: "SELECTOR", cell: ({ rules }) => labelsText(rules.selector), long: "cut" },
+];
+
+export const list: Run = (call, shell) =>
+  withWorkloads(call, shell, async ({ api }) => {
+    const answer = await api.call<{ readonly pools: readonly PoolSummary[] }>("GET", apiPaths.pools.list);
+    printResult(call, shell, answer, renderTable(columns, answer.pools, call.output === "wide", shell.columns).trimEnd());
+    return exit.done;
+  });
+
+type Member = PoolShown["members"][number];
+const memberColumns: readonly Column<Member>[] = [
+  { title: "RESERVED ON", cell: ({ name }) => name },
+  ...usageColumns<Member>(({ reserved }) => reserved),
+];
+
+export const show: Run = (call, shell) =>
+  withWorkloads(call, shell, async ({ api }) => {
+    const pool = await readPool(api, nameOf(call, GroupName));
+    const { name, version, rules, members, reserved } = pool;
+    const facts = factLines({
+      pool: `${name} (${version === 0 ? "default rules" : `version ${version}`})`,
+      selector: labelsText(rules.selector),
+      overcommit: `cpu ${rules.cpuOvercommit}, memory ${rules.memoryOvercommit}, with a balloon ${rules.balloonOvercommit}`,
+      reserve: `${rules.hostReservePercent} % of each host`,
+      weights: `cpu ${rules.weights.cpu}, memory ${rules.weights.memory}, disk ${rules.weights.disk}`,
+      preemption: rules.preemption ? "on" : "off",
+      bidders: `at most ${rules.biddersMax}`,
+    });
+    const rows = [...members, { name: counted(members.length, "node"), reserved }];
+    printResult(call, shell, pool, `${facts}\n${renderTable(memberColumns, rows, false, shell.columns).trimEnd()}`);
+    return exit.done;
+  });
+
+const readPool = (api: Api, name: string): Promise<PoolShown> => api.call("GET", apiPaths.pools.get(name));
+
+function parseWeights(text: string): unknown {
+  const [cpu, memory, disk, ...more] = parseList(text).map(parseNumber);
+  if (disk === undefined || more.length > 0) throw usage("--weights takes three numbers", "for example --weights 40,40,20");
+  return { cpu, memory, disk };
+}
+
+const some = (names: readonly string[]): string => (names.length > 5 ? [...names.slice(0, 5), "…"] : names).join(", ");
+
+async function confirmImpact(api: Api, selector: Pool["selector"], call: Invocation, shell: Shell): Promise<PoolImpact> {
+  const impact = await api.call<PoolImpact>("POST", apiPaths.pools.impact(call.arg("name")), { body: { selector } });
+  if (impact.instances === 0) return impact;
+  shell.err(`note: this changes the pool of ${some(impact.nodes)}; ${some(impact.workloads)} must leave there\n`);
+  await confirm(shell, `this moves or stops ${counted(impact.instances, "running instance")}`, call.switched("yes"));
+  return impact;
+}

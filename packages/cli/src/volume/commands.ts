@@ -1,0 +1,25 @@
+/** `aether volume …`, as data. */
+import type { CommandSpec } from "../shell/command.ts";
+import { allOutputs, detach, tableAndJson, timeout, yes } from "../shell/flags.ts";
+
+export const volumeCommands: readonly CommandSpec[] = [
+  {
+    path: ["volume", "list"],
+    summary: "Show the volumes and their nodes",
+    examples: [{ line: "aether volume list web", about: "those of one workload" }],
+    args: [{ name: "workload", about: "only its volumes", optional: true, completion: "workload" }],
+    flags: [],
+    outputs: allOutputs,
+    load: () => import("./list.ts"),
+  },
+  {
+    path: ["volume", "remove"],
+    summary: "Delete a volume and its data",
+    about: "Its instance must be stopped. It gets an empty volume when it starts again.",
+    examples: [{ line: "aether volume remove web.0.data", about: "" }],
+    args: [{ name: "volume", about: "an id of `aether volume list`" }],
+    flags: [yes, detach, timeout("how long to wait for its node (default 2m)")],
+    outputs: tableAndJson,
+    load: () => import("./remove.ts"),
+  },
+];

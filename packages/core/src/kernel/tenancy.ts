@@ -1,0 +1,15 @@
+/** A tenant's people and artifacts are named NAME@TENANT, so the tenant goes wherever the name goes (docs/internals/tenancy.md). */
+
+interface Named {
+  readonly name: string;
+}
+
+/** Undefined for what belongs to the whole cluster. */
+export const tenantOf = ({ name }: Named): string | undefined =>
+  name.includes("@") ? name.slice(name.indexOf("@") + 1) : undefined;
+
+export const qualified = (name: string, tenant: string | undefined): string =>
+  tenant === undefined || name.endsWith(`@${tenant}`) ? name : `${name}@${tenant}`;
+
+/** Whether the caller may know of a thing of this tenant, or of none. */
+export const sees = (caller: Named, owner: string | null | undefined): boolean => (tenantOf(caller) ?? owner) === owner;

@@ -1,0 +1,123 @@
+import { beforeEach, describe, expect, it } from "vitest";
+import { findArtifacts } from "@aether/core/artifact/find";
+import { artifacts } from "@aether/core/artifact/state";
+import type { Identity } from "@aether/core/kernel/event";
+import { PlacementStopOrdered } from "@aether/core/placement/events";
+import { placements } from "@aether/core/placement/state";
+import { registry } from "@aether/core/registry";
+import { ownEvents } from "@aether/core/scheduler/visibility";
+import { defaultPolicy, execRefusal } from "@aether/core/tenant/policy";
+import { memberOf, operator } from "@aether/core/testing/rules-bench";
+import { GiB, specOf } from "@aether/core/workload-spec/testing/specs";
+import { isNameOf, isPrincipalName } from "../identity/certificate-identity.ts";
+import { Market, memory } from "./testing/market.ts";
+
+const deploy: Identity = { name: "deploy@shop", role: "operator" };
+const digest = `sha256:${"ab".repeat(32)}`;
+const container = { kind: "container", image: { reference: `registry.example/app@${digest}` } } as const;
+const tenant = { quota: {}, vlan: null };
+let m: Market;
+
+function ask(type: string, id: string, fields: object = {}, actor = deploy): string {
+  const answer = m.try({ type, id, ...fields }, actor);
+  return answer.ok ? "ok" : `${answer.rejection.reason}: ${answer.rejection.message}`;
+}
+const declare = (...[spec, template]: Parameters<typeof specOf>) =>
+  ask("DeclareWorkload", "web", { spec: specOf(spec, { ...container, ...template }) });
+const tag = (name: string): void =>
+  m.must(
+    "TagArtifact",
+    digest,
+    { bytes: 1, by: "", heldAt: m.clock.now(), tag: { name, version: "1", file: "app.tar", temporary: false } },
+    memberOf("n1"),
+  );
+
+beforeEach(() => {
+  m = new Market("a");
+  for (const name of ["shop", "bank"]) m.must("SetTenant", name, { tenant });
+  m.must("AddOperator", deploy.name, { role: "operator" });
+});
+
+describe("a tenant's people", () => {
+  it("have names that need a tenant, and that the pattern of earlier releases refuses", () => {
+    expect([isNameOf("viewer", deploy.name), isNameOf("member", deploy.name), isPrincipalName(deploy.name)]).toEqual([
+      true,
+      false,
+      false,
+    ]);
+    expect(ask("AddOperator", "deploy@mill", { role: "viewer" }, operator)).toMatch(/no tenant mill/);
+    expect(ask("RecordCertificate", "deploy@mill", { role: "viewer", issue: 0, until: 1 }, operator)).toMatch(/no tenant mill/);
+  });
+
+  it("run workloads of their tenant, within its policy", () => {
+    expect(declare({ tenant: "bank" })).toBe(declare({ tenant: "mill" }));
+    expect(declare({ tenant: "bank" })).toMatch(/^forbidden/);
+    expect(ask("DeclareWorkload", "web", { spec: specOf() })).toMatch(/^forbidden.*kind process/);
+    expect(declare({ priority: 51, constraints: { ...specOf().constraints, pool: "gpu" } })).toMatch(
+      /pool gpu, or a priority above 50/,
+    );
+    expect(declare({}, { mounts: [{ source: "/srv", path: "/srv", readOnly: true }] })).toMatch(/^forbidden.*mounts/);
+    expect(declare({}, memory(0))).toMatch(/^forbidden.*no quota counts/);
+    expect(declare()).toBe("ok");
+    expect(m.show("web").tenant).toBe("shop");
+    m.must("SetTenant", "shop", { tenant: { ...tenant, policy: { ...defaultPolicy, kinds: [] } } });
+    expect(ask("RestartWorkload", "web")).toMatch(/^forbidden/);
+    expect(ask("StopWorkload", "web")).toBe("ok");
+    expect(ask("StartWorkload", "web")).toMatch(/^forbidden/);
+  });
+
+  it.each([{ tenant: "bank" }, {}])("reach nothing of %j with any command that is open to them", async (owner) => {
+    await m.run("web", owner, { volumes: [{ name: "data", path: "data", sizeBytes: GiB, driver: "folder" }] });
+    tag("tenant" in owner ? "app@bank" : "app");
+    const ids: Record<string, string> = { workload: "web", volume: "web.0.data", artifact: digest };
+    const answers = registry.nouns.flatMap(({ name, commands }) =>
+      commands.flatMap(({ type, tenants }) =>
+        tenants === undefined || type === "DeclareWorkload" ? [] : ask(type, ids[name]!).split(":")[0],
+      ),
+    );
+    expect(answers).toEqual(Array.from({ length: 7 }, () => "not_found"));
+    expect(declare()).toBe("conflict: the name web is taken");
+  });
+
+  it("get no shell in a process that an operator runs for them", async () => {
+    await m.run("web", { tenant: "shop" });
+    const { row } = m.world.by(placements, "workload", "web")[0]!;
+    expect([execRefusal(m.world, deploy, row)?.reason, execRefusal(m.world, operator, row)]).toEqual(["forbidden", null]);
+  });
+
+  it("see neither others' events of a batch, nor an earlier workload of the name, nor who preempted them", async () => {
+    await m.run("web", { tenant: "bank" });
+    const [earlier, events] = [m.world.index, m.entries.flat()];
+    await m.order("RemoveWorkload", "web", { purge: true });
+    declare();
+    await m.run("web-2", { tenant: "bank" });
+    expect(ownEvents(m.world, deploy, earlier, events)).toEqual([]);
+    const stops = ["web.0.a", "web-2.0.a"].map((id) => PlacementStopOrdered.of(id, { reason: "preempted", by: "vault" }));
+    expect(ownEvents(m.world, deploy, m.world.index, stops)).toEqual([
+      PlacementStopOrdered.of("web.0.a", { reason: "preempted" }),
+    ]);
+  });
+
+  it("find, use and delete only their own tags of the same content", () => {
+    const image = { digest, name: "app.tar" };
+    tag("app@bank");
+    for (const reference of ["app", "app@bank", "app@bank:1", digest])
+      expect(findArtifacts(m.world, reference, deploy)).toMatchObject({ reason: "not_found" });
+    expect(declare({}, { image })).toMatch(/no artifact/);
+    tag("app@shop");
+    expect(findArtifacts(m.world, "app:1", deploy)).toMatchObject([{ tag: { name: "app" } }]);
+    expect(m.try({ type: "DeleteArtifact", id: digest }, deploy)).toMatchObject({ answer: { deleted: ["app:1"], left: [] } });
+    expect(m.world.get(artifacts, digest)?.row.tags).toMatchObject([{ name: "app@bank" }]);
+    tag("app@shop");
+    expect(declare({}, { image })).toBe("ok");
+  });
+
+  it("do not pass to a later tenant of the name, nor do their artifacts", () => {
+    tag("app@shop");
+    expect(registry.noun("tenant")?.backup?.restore("shop", tenant, undefined)).toMatch(/removes no tenants/);
+    m.must("RemoveTenant", "shop");
+    m.must("SetTenant", "shop", { tenant });
+    expect(declare()).toMatch(/^unauthenticated/);
+    expect(m.world.count(artifacts)).toBe(0);
+  });
+});

@@ -1,0 +1,35 @@
+/** Handlers of the routes about auctions: those that were held, and those that a rebalance would hold. */
+import { logRoutes } from "@aether/core/api/log-routes";
+import { auctionId } from "@aether/core/auction/events";
+import { reject } from "@aether/core/kernel/command";
+import { rebalanceRoutes } from "@aether/core/rebalance/routes";
+import { planRebalance } from "../auctions/rebalance.ts";
+import { readPoint } from "../gateway/operations.ts";
+import { entryBatches } from "../http/entry-batches.ts";
+import { compacted } from "../http/events-feed.ts";
+import type { AgentParts } from "./agent-handlers.ts";
+import type { WorldParts } from "./declared-handlers.ts";
+import { handle, type Handler } from "./handler.ts";
+import { entryFor } from "./lists.ts";
+
+export const auctionHandlers: readonly Handler<WorldParts & AgentParts>[] = [
+  handle(logRoutes.routes.auction, async (d, { params: { id }, caller }) => {
+    const at = await readPoint(d, "linearizable");
+    if (typeof at !== "number") return at;
+    const [index, first] = [Number.parseInt(id, 10), d.store.stats().historyFirst];
+    if (index < first) return compacted(index, first);
+    for await (const entries of entryBatches(d.store, { from: index, to: Math.min(index, at), limit: 1, thing: null })) {
+      for (const entry of entries.map((each) => entryFor(d.store.world, caller, each))) {
+        const events = entry.events.filter(
+          ({ type, n }) => type.startsWith("Auction") && auctionId(entry.index, Number(n)) === id,
+        );
+        if (events.length > 0) return { ...entry, events };
+      }
+    }
+    return reject("not_found", `there is no auction ${id}`, "for IDs, see: aether workload history NAME");
+  }),
+  handle(rebalanceRoutes.routes.plan, async (d, { query }) => {
+    const at = await readPoint(d, "linearizable");
+    return typeof at === "number" ? planRebalance(d.store.world, (question) => d.agents.ask(question), d.clock(), query) : at;
+  }),
+];
