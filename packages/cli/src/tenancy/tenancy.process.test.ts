@@ -38,7 +38,7 @@ describe("a shared cluster", { timeout: 180_000 }, () => {
   it("has pools by label, asks before it displaces instances, and rebalances", async () => {
     await admin("node label n1 rack=r7");
     await admin("pool set batch --selector rack=r7 --cpu-overcommit 5");
-    expect(await admin("node list --pool batch")).toMatch(/^n1 /m);
+    expect(await admin("node list --pool batch")).toMatch(/^n1 .* batch/m);
     await admin(`run ${write("vault.toml", 'command = ["sleep", "600"]\nreplicas = 2\npool = "batch"\nspread = "node"')}`);
     expect(await admin("pool remove batch", 4)).toContain("moves or stops 2 running instances");
     await admin("pool set batch --preemption on --if-version 7", 4);
