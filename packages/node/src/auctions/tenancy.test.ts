@@ -57,6 +57,7 @@ describe("a tenant's people", () => {
       /pool gpu, or a priority above 50/,
     );
     expect(declare({}, { mounts: [{ source: "/srv", path: "/srv", readOnly: true }] })).toMatch(/^forbidden.*mounts/);
+    expect(declare({}, { kind: "process", user: "root" })).toMatch(/^forbidden.*names its user/);
     expect(declare({}, memory(0))).toMatch(/^forbidden.*no quota counts/);
     expect(declare()).toBe("ok");
     expect(m.show("web").tenant).toBe("shop");
