@@ -29,6 +29,8 @@ export class Machine {
     const runtime = this.programs.runtimeFor(host, beforeStart);
     const ports: WorkPorts = {
       ...host,
+      // Rounding can leave a rest of a wait that is too small to move virtual time.
+      clock: { ...host.clock, after: (ms, f) => host.clock.after(Math.max(ms, 1e-6), f) },
       store: {
         save: (record) => write(() => this.records.set(record.id, record)),
         delete: (id) => write(() => this.records.delete(id)),
