@@ -1,5 +1,5 @@
 /** What becomes of workloads when their agents and their local cluster end. The tests build on each other. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
@@ -59,6 +59,14 @@ describe("the workloads of a local cluster", { timeout: 200_000 }, () => {
     const { remains } = taskOn("a1");
     await aether("node", "revoke", "a1");
     await expect.poll(remains, patiently).toEqual([]);
+  });
+
+  it("leave their volumes behind when a node's folder is deleted", async () => {
+    writeFileSync(join(dataDir("a1"), "volumes/idle.a1.data/rows"), "precious");
+    await aether("cluster", "scale", "--agents", "0");
+    expect(existsSync(dataDir("a1"))).toBe(false);
+    const kept = globSync(join(operator.clusterFolder, "retired-volumes/a1-*/idle.a1.data/rows"));
+    expect(kept.map((path) => readFileSync(path, "utf8"))).toEqual(["precious"]);
   });
 
   it("stop and start with the cluster", async () => {

@@ -1,5 +1,7 @@
 /** The part of a cluster that lives on this computer: its journal, its folder and the provider of its instances. */
-import { join } from "node:path";
+import { existsSync } from "node:fs";
+import { mkdir, readdir, rename } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import { make as redact } from "effect/Redacted";
 import type { CertificateIssuer } from "@aether/cloud/certificates/issuer";
 import { readIfThere } from "@aether/cloud/local/durable-file";
@@ -44,8 +46,19 @@ export const localAgentProvider = (name: string, { root }: ClusterFolder, agents
     daemon: { ...findDaemon(), nodeOptions: agentNodeOptions },
     graceMs,
     agentsJoin,
-    beforeDelete: (dataDir) => endWorkIn(dataDir, "kill"),
+    beforeDelete: async (dataDir) => {
+      await endWorkIn(dataDir, "kill");
+      await retireVolumes(dataDir, join(root, "retired-volumes"));
+    },
   });
+
+/** They outlast their agent's folder, until the cluster is destroyed. */
+async function retireVolumes(dataDir: string, retired: string): Promise<void> {
+  const volumes = join(dataDir, "volumes");
+  if (!existsSync(volumes) || (await readdir(volumes)).length === 0) return;
+  await mkdir(retired, { recursive: true, mode: 0o700 });
+  await rename(volumes, join(retired, `${basename(dirname(dataDir))}-${Date.now()}`));
+}
 
 /** Signs with the CA of the secret that is kept in the cluster's folder; nothing is read before it is asked. */
 const keptIssuer = (name: string, folder: ClusterFolder): CertificateIssuer =>
