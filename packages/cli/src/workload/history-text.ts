@@ -12,7 +12,12 @@ import { renderTable, type Column } from "../shell/table.ts";
 import { auctionOf, instanceOf, isDecided, outcomeText } from "./auction.ts";
 import { changedFields } from "./spec-text.ts";
 
-type Event = WorkloadEvent | AuctionEvent | PlacementEvent | AccessEvent;
+type Event =
+  | WorkloadEvent
+  | AuctionEvent
+  | PlacementEvent
+  | AccessEvent
+  | { readonly type: "RestoreApplied"; readonly v: number; readonly id: string };
 type Row = { readonly entry: EntryAnswer; readonly text: string };
 
 const columns: readonly Column<Row>[] = [
@@ -28,6 +33,7 @@ const orders: Partial<Record<Event["type"], string>> = {
   WorkloadRemoved: "removed",
   WorkloadRecovered: "recovered",
   WorkloadPurgeOrdered: "purged",
+  RestoreApplied: "changed by a restore,",
   PlacementMoveRequested: "an instance was told to move",
   PlacementRetired: "an instance was started again",
 };
@@ -40,7 +46,7 @@ export function renderHistory(entries: readonly EntryAnswer[], room: number): st
       const text = textOf(event, entry, spec);
       if (text !== undefined && (text !== rows.at(-1)?.text || event.type !== "PlacementReported")) rows.push({ entry, text });
       if (event.type === "WorkloadDeclared") ({ spec } = event);
-      if (event.type === "WorkloadPurged") spec = undefined;
+      if (event.type === "WorkloadPurged" || event.type === "RestoreApplied") spec = undefined;
     }
   }
   return renderTable(columns, rows, false, room);

@@ -32,6 +32,7 @@ export const run: Run = (call, shell) =>
 /** The histories of the workload and its newest placements as one, without the events of others in the same entries. */
 async function readHistory(api: Api, name: string, count: number): Promise<readonly EntryAnswer[]> {
   const isOwn = ({ type, id }: DomainEvent): boolean => {
+    if (type === "RestoreApplied") return true;
     const noun = eventCatalog.get(type)?.noun ?? "";
     return noun === "placement" ? id.startsWith(`${name}.`) : ownNouns.includes(noun) && id === name;
   };

@@ -30,11 +30,21 @@ export const run: Run = (call, shell) =>
 
 const readyText = ({ ready, desired }: WorkloadSummary): string => (desired === 0 ? "-" : `${ready}/${desired}`);
 
-const columns = (paint: Paint): readonly Column<WorkloadSummary>[] => [
+const lastRun = ({ state, outcome }: WorkloadSummary) => (state === "scheduled" ? outcome : null);
+
+const columns = (list: List, paint: Paint): readonly Column<WorkloadSummary>[] => [
   { title: "NAME", cell: ({ name }) => name, long: "cut" },
   { title: "TYPE", cell: ({ type }) => type, spare: 1 },
   { title: "KIND", cell: ({ kind }) => kind, spare: 3 },
   { title: "STATE", cell: ({ state }) => paintState(state, paint) },
+  {
+    title: "LAST RUN",
+    cell: (one) => {
+      const last = lastRun(one);
+      return last === null ? "-" : paintState(last, paint);
+    },
+    wide: list.every((one) => lastRun(one) === null),
+  },
   { title: "READY", cell: readyText, right: true },
   { title: "NODE", cell: ({ node, desired }) => (node === null ? "-" : desired > 1 ? `${node}, …` : node), spare: 2 },
   { title: "ADDRESS", cell: ({ address }) => address ?? "-" },
@@ -45,7 +55,7 @@ const columns = (paint: Paint): readonly Column<WorkloadSummary>[] => [
 ];
 
 const table = (list: List, call: Invocation, shell: Shell): string =>
-  renderTable(columns(shell.paint), list, call.output === "wide", shell.columns);
+  renderTable(columns(list, shell.paint), list, call.output === "wide", shell.columns);
 
 /** Until Ctrl-C. A state follows from the events of many nouns, so the list is read again: less often, the longer it is. */
 async function watch(first: List, read: () => Promise<List>, call: Invocation, shell: Shell): Promise<void> {
@@ -64,7 +74,8 @@ async function watch(first: List, read: () => Promise<List>, call: Invocation, s
   }
 }
 
-const needsAttention = ({ state }: WorkloadSummary): number => Number(["waiting", "degraded", "failed"].includes(state));
+const needsAttention = (one: WorkloadSummary): number =>
+  Number(["waiting", "degraded", "failed"].includes(lastRun(one) ?? one.state));
 
 function screenOf(list: List, call: Invocation, shell: Shell): string {
   const room = rowsOnScreen(shell);
@@ -75,7 +86,9 @@ function screenOf(list: List, call: Invocation, shell: Shell): string {
 
 function changeLines(before: List, now: List, isJson: boolean): string {
   const textOf = (one: WorkloadSummary): string =>
-    isJson ? JSON.stringify(one) : [one.name, one.state, readyText(one), one.node ?? "-", one.address ?? "-"].join("  ");
+    isJson
+      ? JSON.stringify(one)
+      : [one.name, one.state, lastRun(one) ?? [], readyText(one), one.node ?? "-", one.address ?? "-"].flat().join("  ");
   const line = (change: string, one: WorkloadSummary): string =>
     isJson ? `${JSON.stringify({ ...one, change })}\n` : `${momentText(Date.now())}  ${change.padEnd(7)}  ${textOf(one)}\n`;
   const [old, names] = [new Map(before.map((one) => [one.name, textOf(one)])), new Set(now.map(({ name }) => name))];

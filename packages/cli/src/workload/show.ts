@@ -34,6 +34,7 @@ function render(workload: WorkloadShown, shell: Shell, wide: boolean): string {
     workload: name,
     state: workload.type === "job" || desired === 0 ? state : `${state}, ${ready} of ${desired} ready`,
     ...(waiting && { waiting: reasonsText(waiting), retry: waiting.retry }),
+    "last run": state === "scheduled" ? (workload.outcome ?? "") : "",
     "next run": nextRunAt === null ? "" : momentText(nextRunAt),
     revision: String(workload.revision),
     ...specFacts(workload.spec),

@@ -96,6 +96,15 @@ describe("workloads", { timeout: 180_000 }, () => {
     expect((await run("count", job)).stdout).toContain("| run 1");
   });
 
+  it("with a schedule list their last outcome, and a restore shows in their history", async () => {
+    const { index } = await operator.json<{ index: number }>("workload", "list");
+    await run("yearly", 'schedule = "0 0 29 2 *"\ncommand = "exit 3"');
+    await aether("workload restart yearly", 1);
+    expect((await aether("workload list")).stdout).toMatch(/LAST RUN[^]*\nyearly .*scheduled +failed/);
+    await aether(`backup restore --at-index ${index} --only workload/yearly --yes`);
+    expect((await aether("workload history yearly")).stdout).toContain("changed by a restore, by admin");
+  });
+
   it("leave a node that drains", async () => {
     await run("hello-daemon", fixture("workloads/hello-daemon.toml"));
     const { node } = await show("hello");

@@ -78,6 +78,8 @@ const summary = {
   desired: Count,
   revision: Count,
   run: Count,
+  /** Of a job's last run; null until that has ended. */
+  outcome: Schema.NullOr(Schema.Literals(["succeeded", "failed"])),
   nextRunAt: Schema.NullOr(Count),
   /** When an operator last changed it. */
   since: Count,

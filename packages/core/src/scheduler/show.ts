@@ -36,7 +36,7 @@ export function showWorkload(world: World, workload: Workload, now: number): Wor
 }
 
 export function summaryOf(world: World, workload: Workload, now: number, plan = planOf(world, workload, now)): WorkloadSummary {
-  const { spec, revision, run, nextRunAt, since } = workload.row;
+  const { spec, revision, run, outcome, nextRunAt, since } = workload.row;
   const current = currentOf(plan);
   const first = current.find((each) => isReady(world, each)) ?? current[0];
   const waiting = waitingOf(world, workload, plan, now);
@@ -53,6 +53,7 @@ export function summaryOf(world: World, workload: Workload, now: number, plan = 
     desired: wantsInstances(workload.row) ? plan.instances.filter(({ inSpec }) => inSpec).length : 0,
     revision,
     run,
+    outcome,
     nextRunAt,
     since,
     waiting,
