@@ -19,7 +19,7 @@ export interface ShownThing {
 }
 
 /** The part of a plan that is shown. `things` may hold only the first of them. */
-export interface ShownPlan extends Pick<RestorePlan, "disrupted" | "missingArtifacts"> {
+export interface ShownPlan extends Pick<RestorePlan, "disrupted" | "missingVolumes" | "missingArtifacts"> {
   readonly created: number;
   readonly changed: number;
   readonly removed: number;
@@ -57,9 +57,10 @@ const effects = {
   moved: "leaves the nodes that no longer match",
 };
 
-function warningsOf({ disrupted = [], missingArtifacts = [] }: ShownPlan, paint: Paint): readonly string[] {
+function warningsOf({ disrupted = [], missingVolumes = [], missingArtifacts = [] }: ShownPlan, paint: Paint): readonly string[] {
   const lists = [
     disrupted.map(({ name, effect }) => `workload ${name} ${effects[effect]}`),
+    missingVolumes.map((id) => `volume ${id}: a backup holds no data, and its instance waits without it`),
     missingArtifacts.map(({ digest, file }) => `artifact ${shortDigest(digest)} (${printable(file)}) is on no member`),
   ];
   return [

@@ -105,6 +105,16 @@ describe("workloads", { timeout: 180_000 }, () => {
     expect((await aether("workload history yearly")).stdout).toContain("changed by a restore, by admin");
   });
 
+  it("keep their volume's member in the cluster, and a restore's plan warns of a volume that was deleted", async () => {
+    await run(
+      "held",
+      'type = "job"\ncommand = "true"\nconstraints.nodes = ["n3"]\nvolumes = [{ name = "v", path = "v", size = "1MiB" }]',
+    );
+    expect((await aether("cluster scale --nodes 2", 4)).stderr).toContain("only n3 has the data");
+    const { index } = await operator.json<{ index: number }>("workload", "remove", "held", "--purge", "--volumes", "--yes");
+    expect((await aether(`backup restore --at-index ${index - 1} --dry-run`)).stdout).toContain("! volume held.0.v");
+  });
+
   it("leave a node that drains", async () => {
     await run("hello-daemon", fixture("workloads/hello-daemon.toml"));
     const { node } = await show("hello");

@@ -152,6 +152,8 @@ const impact = {
   disrupted: Schema.optionalKey(
     Schema.Array(Schema.Struct({ name: Text, effect: Schema.Literals(["stopped", "replaced", "reduced", "moved"]) })),
   ),
+  /** Their records would come back, without their data. */
+  missingVolumes: Schema.optionalKey(Schema.Array(Text)),
   /** No member that answers has their bytes. */
   missingArtifacts: Schema.optionalKey(Schema.Array(Schema.Struct({ digest: Text, file: Text }))),
 };

@@ -5,7 +5,7 @@ import { isSameJson } from "../kernel/canonical-json.ts";
 import type { World } from "../kernel/world.ts";
 import { artifactsOf } from "../workload-spec/artifacts.ts";
 import type { Desired } from "./restore.ts";
-import { wantsInstances, workloads } from "./state.ts";
+import { wantsInstances, workloads, type WorkloadRow } from "./state.ts";
 
 type Planned = Pick<PlannedThing, "noun" | "id" | "wanted">;
 
@@ -13,17 +13,25 @@ type Planned = Pick<PlannedThing, "noun" | "id" | "wanted">;
 export function disruptedWorkloads(world: World, things: readonly Planned[]) {
   return things.flatMap(({ noun, id: name, wanted }) => {
     const now = noun === workloads.name ? world.get(workloads, name)?.row : undefined;
-    const effect = now !== undefined && wantsInstances(now) ? effectOn(now.spec, wanted as Desired | undefined) : null;
+    const effect = now?.wanted === "running" ? effectOn(now, wanted as Desired | undefined) : null;
     return effect === null ? [] : [{ name, effect }];
   });
 }
 
-function effectOn(now: Desired["spec"], then: Desired | undefined) {
-  if (then?.state !== "running") return "stopped" as const;
+function effectOn(row: WorkloadRow, then: Desired | undefined) {
+  const now = row.spec;
+  if (then?.state !== "running") return wantsInstances(row) || now.schedule !== undefined ? ("stopped" as const) : null;
+  if (!wantsInstances(row)) return null;
   if (!isSameJson(now.template, then.spec.template)) return "replaced" as const;
   if (now.type !== "daemon" && then.spec.replicas < now.replicas) return "reduced" as const;
   return isSameJson(now.constraints, then.spec.constraints) ? null : ("moved" as const);
 }
+
+/** A plan holds a volume only if the cluster has it no longer. */
+export const missingVolumes = (things: readonly Planned[]): readonly string[] =>
+  things.flatMap(({ noun, id, wanted }) =>
+    noun === "volume" && (wanted as { used: boolean } | undefined)?.used === true ? [id] : [],
+  );
 
 /** File names by digest: of the backup's artifacts, and of those that the planned workloads name. */
 export function neededArtifacts(backup: readonly Planned[], planned: readonly Planned[]): ReadonlyMap<string, string> {

@@ -6,7 +6,7 @@ import type { WantedThing } from "@aether/core/backup/thing-files";
 import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { World } from "@aether/core/kernel/world";
 import type { RestoreSource } from "@aether/core/restoration/state";
-import { disruptedWorkloads, neededArtifacts } from "@aether/core/workload/restore-impact";
+import { disruptedWorkloads, missingVolumes, neededArtifacts } from "@aether/core/workload/restore-impact";
 import type { BackupReader } from "@aether/store/backup/backup-reader";
 import { indexAt, worldAt } from "@aether/store/backup/world-at";
 import { stretchAt, type Stretch } from "@aether/store/backup/times-ahead";
@@ -45,7 +45,12 @@ async function impactOf(d: BackupDeps, { plan, artifacts }: Planned) {
   const needed = neededArtifacts(artifacts, plan.things);
   const held = needed.size === 0 ? undefined : await d.heldArtifacts?.();
   const missingArtifacts = [...needed].flatMap(([digest, file]) => (held?.has(digest) === true ? [] : [{ digest, file }]));
-  return { ...(disrupted.length > 0 && { disrupted }), ...(missingArtifacts.length > 0 && { missingArtifacts }) };
+  const volumes = missingVolumes(plan.things);
+  return {
+    ...(disrupted.length > 0 && { disrupted }),
+    ...(volumes.length > 0 && { missingVolumes: volumes }),
+    ...(missingArtifacts.length > 0 && { missingArtifacts }),
+  };
 }
 
 /** The caller's rights count for every step: commands are submitted as the caller. */
