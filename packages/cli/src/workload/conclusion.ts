@@ -59,6 +59,14 @@ async function brokenFailure(connection: Connection, instance: InstanceShown): P
   return new Failure(exit.failed, [head, ...(await logTail(connection, instance))].join("\n"), hints.flat().join("; "));
 }
 
+/** For reasons to wait that no change of the file ends. */
+const remedies: Readonly<Record<string, string>> = {
+  volume: "bring the node or the data back, or start empty: aether volume remove VOLUME",
+  secret: "put the file on a node; docs/agent-boxes.md#secrets says where",
+  lost: "it goes on when the node is back; see: aether node list",
+  agents: "to see which are missing: aether agent abandon --dry-run",
+};
+
 async function waitingFailure({ api, context }: Connection, { name, waiting, desired }: WorkloadShown): Promise<Failure> {
   if ((await ownTenant(context)) === undefined && (await orNull(readActiveAgents(api)))?.length === 0) {
     const hint = "it starts as soon as there is one: aether cluster scale --agents 1";
@@ -67,10 +75,11 @@ async function waitingFailure({ api, context }: Connection, { name, waiting, des
   if (waiting === null) return new Failure(exit.notReady, `${name} has no due time yet`, "see: aether cluster status");
   const head = `${name} waits for a node${desired > 1 ? ` for ${waiting.instances} of ${desired} instances` : ""}:`;
   const lines = [head, ...waiting.reasons.map((reason) => `  ${printable(reason.text)}`), `it is tried again ${waiting.retry}`];
+  const remedy = waiting.reasons.map(({ reason }) => remedies[reason]).find((text) => text !== undefined);
   return new Failure(
     exit.notReady,
     lines.join("\n"),
-    `change the file and run it again, or give up: aether workload remove ${name}`,
+    remedy ?? `change the file and run it again, or give up: aether workload remove ${name}`,
   );
 }
 

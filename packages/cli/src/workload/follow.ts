@@ -34,7 +34,7 @@ export async function followStart(
   const first = await readWorkload(api, name);
   if (call.switched("detach")) return printResult(call, shell, first, `${name} is accepted; see: aether workload show ${name}`);
   const restartsBefore = new Map(written.changed ? first.instances.map(({ placement, restarts }) => [placement, restarts]) : []);
-  const start = { runsNow: call.command.path[1] === "restart", restartsBefore };
+  const start = { runsNow: call.command.path[1] === "restart", changed: written.changed, restartsBefore };
   const isTimed = call.duration("timeout") !== undefined;
   const news = narrator(api, written.index);
   let [seen, since, mostReady] = ["", 0, 0];
@@ -57,8 +57,10 @@ export async function followStart(
     ).length;
     const advanced = ready > mostReady || (isJob && !isTimed);
     mostReady = Math.max(mostReady, ready);
+    const earlier = workload.instances.filter((one) => one.ready && !isCurrent(one, workload)).length;
+    const serving = earlier === 0 ? "" : `, and ${earlier} from before`;
     const why = outcome.is === "waiting" && workload.waiting !== null ? `; ${reasonsText(workload.waiting)}` : "";
-    return { waiting: `${name}: ${ready} of ${workload.desired} ${isJob ? "done" : "ready"}${why}`, advanced };
+    return { waiting: `${name}: ${ready} of ${workload.desired} ${isJob ? "done" : "ready"}${serving}${why}`, advanced };
   });
   await conclude(connection, last, outcomeOf(last, start), call, shell);
 }

@@ -11,6 +11,7 @@ export type Outcome = { readonly holdMs: number } & (
 const restartsMax = 2;
 /** Without a health check, a program that crashes at its start is `running` for a moment. */
 const provenMs = 1_000;
+const nextAuctionMs = 17_000;
 /** Reasons to wait that pass by themselves: agents that are busy, or still connecting. */
 const passing = new Set(["late", "contact", "not-asked", "preemption"]);
 
@@ -20,6 +21,8 @@ export const isCurrent = (instance: InstanceShown, { revision, run }: WorkloadSh
 export interface Start {
   /** A scheduled job was told to run now. */
   readonly runsNow: boolean;
+  /** If not, the reasons to wait are older than the command. */
+  readonly changed: boolean;
   /** By placement: restarts that say nothing about this start. */
   readonly restartsBefore: ReadonlyMap<string, number>;
 }
@@ -40,7 +43,8 @@ export function outcomeOf(workload: WorkloadShown, start: Start): Outcome {
     (one) => ["placed", "starting", "stopping"].includes(one.state) || (type === "job" && one.state === "running"),
   );
   if (reasons.length === 0 || isBusy) return { is: "pending", holdMs: Infinity };
-  return { is: "waiting", holdMs: reasons.some(({ reason }) => passing.has(reason)) ? 30_000 : 1_000 };
+  if (reasons.some(({ reason }) => passing.has(reason))) return { is: "waiting", holdMs: 30_000 };
+  return { is: "waiting", holdMs: start.changed || waiting?.auction === null ? 1_000 : nextAuctionMs };
 }
 
 function brokenInstance(workload: WorkloadShown, { restartsBefore }: Start): InstanceShown | undefined {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { AuctionWon, type Bid } from "@aether/core/auction/events";
 import type { InstanceShown, WorkloadShown } from "@aether/core/scheduler/shapes";
+import { retryMs } from "@aether/core/scheduler/show";
 import { specOf } from "@aether/core/workload-spec/testing/specs";
 import type { Api } from "../context/api.ts";
 import { Evacuation } from "../placement/evacuation.ts";
@@ -42,7 +43,7 @@ const waitingFor = (reason: string) => ({
 });
 
 describe("a followed start", () => {
-  const start = { runsNow: false, restartsBefore: new Map([["web.0.a", 7]]) };
+  const start = { runsNow: false, changed: true, restartsBefore: new Map([["web.0.a", 7]]) };
   it.each<[string, Partial<WorkloadShown>, string]>([
     ["one crash", { instances: [instance({ state: "restarting", restarts: 1 })] }, "pending"],
     ["a crash loop", { instances: [instance({ state: "restarting", restarts: 8 })] }, "broken"],
@@ -56,6 +57,12 @@ describe("a followed start", () => {
     ["another operator's stop", { state: "stopping" }, "stopped"],
   ])("judges %s", (_what, shown, is) => {
     expect(outcomeOf(workload(shown), start).is).toBe(is);
+  });
+
+  it("of an unchanged file waits for the next auction, because a node may have been mended", () => {
+    const shown = workload({ waiting: { ...waitingFor("secret"), auction: "9-0" } });
+    expect(outcomeOf(shown, start).holdMs).toBeLessThan(retryMs);
+    expect(outcomeOf(shown, { ...start, changed: false }).holdMs).toBeGreaterThan(retryMs);
   });
 });
 

@@ -72,6 +72,13 @@ describe("workloads", { timeout: 180_000 }, () => {
     }
   });
 
+  it("that lack a secret say where it belongs", async () => {
+    expect((await run("shy", 'command = "true"\nenvironment.A = "${secrets:a}"', 5)).stderr).toContain(
+      "hint: put the file on a node",
+    );
+    await aether("workload remove shy --purge");
+  });
+
   it("that crash end the command with the cause and the log, and their update goes no further", async () => {
     await run("crash", 'command = ["sleep", "600"]\nreplicas = 2');
     expect(
