@@ -86,6 +86,13 @@ describe("access to workloads", { timeout: 120_000 }, () => {
     expect(history).not.toContain("hidden");
   });
 
+  it("takes an instance's name for the workload's", async () => {
+    expect(await sh("aether exec web.1 -- printenv AETHER_INSTANCE LANG; aether logs web.1")).toBe("web.1\nC.UTF-8\none\n");
+    expect(await sh("aether cp spec.toml web.1:")).toContain("to web.1");
+    expect(await operator.run("logs", "web.1", "--instance", "0")).toMatchObject({ code: exit.usage });
+    await expect(sh("aether cp web.1:spec.toml -")).rejects.toThrow("does not use standard");
+  });
+
   it("refuses a placement under the name of another workload", async () => {
     const opened = openStream(context, { ...first, workload: "other" }, { t: "logs", placement: first.placement, follow: false });
     await expect(opened).rejects.toThrow("other has no placement");

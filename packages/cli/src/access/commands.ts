@@ -1,7 +1,7 @@
 import type { CommandSpec, Flag } from "../shell/command.ts";
 import { tableAndJson } from "../shell/flags.ts";
 
-const workload = { name: "workload", about: "the workload's name", completion: "workload" } as const;
+const workload = { name: "workload", about: "its name, or an instance such as web.1", completion: "workload" } as const;
 const instance = (otherwise: string): Flag => ({
   name: "instance",
   kind: "text",

@@ -17,7 +17,7 @@ import { moveInto, unpack } from "./unpack.ts";
 
 type Remote = Awaited<ReturnType<typeof findRunning>> & { readonly path: string };
 
-const remotePattern = /^([a-z0-9][a-z0-9-]*):(.*)$/s;
+const remotePattern = /^([a-z0-9][a-z0-9.-]*):(.*)$/s;
 const messageCharsMax = 1_000;
 
 export const run: Run = async (call, shell) => {
@@ -25,6 +25,8 @@ export const run: Run = async (call, shell) => {
   const [from, to] = [remotePattern.exec(source), remotePattern.exec(target)];
   if ((from === null) === (to === null))
     throw usage("exactly one of SOURCE and TARGET must be WORKLOAD:PATH", "write ./ before a local name that has a colon");
+  if (source === "-" || target === "-")
+    throw usage("cp does not use standard input or output", "for a pipe: aether exec WORKLOAD -- cat FILE");
   const [, workload = "", path = ""] = from ?? to ?? [];
   const remote = { ...(await findRunning(call, shell, workload)), path };
   const tally: Tally = { files: 0, bytes: 0, skipped: [] };

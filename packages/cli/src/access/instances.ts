@@ -4,8 +4,16 @@ import { connect } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";
 import { readWorkload } from "../placement/read.ts";
 import type { Invocation } from "../shell/command.ts";
-import { exit, Failure } from "../shell/failure.ts";
+import { exit, Failure, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
+
+/** "web.1" is short for "web --instance 1". */
+export function targetOf(call: Invocation, word = call.arg("workload")): { name: string; given: string | undefined } {
+  const [dot, given] = [word.indexOf("."), call.text("instance")];
+  if (dot < 1) return { name: word, given };
+  if (given !== undefined) throw usage(`${word} names an instance already`, "leave out --instance");
+  return { name: word.slice(0, dot), given: word };
+}
 
 /** Those that `--instance` names, by instance, and then the newest first. */
 export function placementsOf({ name: workload, instances, earlier }: WorkloadShown, given: string | undefined): InstanceShown[] {
@@ -22,11 +30,12 @@ export function placementsOf({ name: workload, instances, earlier }: WorkloadSho
 export async function findRunning(
   call: Invocation,
   shell: Shell,
-  name: string,
+  word: string,
 ): Promise<{ context: Context; instance: InstanceShown }> {
+  const { name, given } = targetOf(call, word);
   const connection = await connect(call, shell);
   const workload = await readWorkload(connection.api, name).finally(() => connection.close());
-  const named = placementsOf(workload, call.text("instance"));
+  const named = placementsOf(workload, given);
   const [instance, other] = named.filter(({ state }) => state === "running");
   if (instance === undefined) {
     const found = named[0] ?? workload;

@@ -6,7 +6,7 @@ import { readWorkload } from "../placement/read.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
-import { placementsOf } from "./instances.ts";
+import { placementsOf, targetOf } from "./instances.ts";
 import { PlacementLog, type LogOutput } from "./placement-log.ts";
 
 const watchMs = 1_000;
@@ -18,7 +18,7 @@ export const run: Run = async (call, shell) => {
     throw usage("a previous log does not grow", "leave out --follow or --previous");
   const connection = await connect(call, shell);
   try {
-    const workload = await readWorkload(connection.api, call.arg("workload"));
+    const workload = await readWorkload(connection.api, targetOf(call).name);
     const chosen = choose(workload, call);
     const output: LogOutput = { shell, json: call.output === "json", prefixed: new Set(chosen.map(({ name }) => name)).size > 1 };
     const logs = chosen.map((instance) => new PlacementLog(connection.context, instance, call.integer("lines"), output));
@@ -33,7 +33,7 @@ export const run: Run = async (call, shell) => {
 
 /** Of each instance the newest placement and any that still runs, or the one before. Instances that were scaled away count only when named. */
 function choose(workload: WorkloadShown, call: Invocation): InstanceShown[] {
-  const given = call.text("instance");
+  const { given } = targetOf(call);
   const ran = placementsOf(workload, given).filter(({ state }) => state !== "refused");
   const current = new Set(workload.instances.map(({ name }) => name));
   return [...Map.groupBy(ran, ({ name }) => name)].flatMap(([name, stays]) => {
@@ -67,7 +67,7 @@ async function follow(
 ): Promise<number> {
   if (logs.length > followedMax)
     throw usage(`${first.name} has more than ${followedMax} instances to follow`, "choose one with --instance");
-  const given = call.text("instance");
+  const { given } = targetOf(call);
   const followed = new Map<PlacementLog, Promise<unknown>>();
   const errors: unknown[] = [];
   const begin = (log: PlacementLog) =>

@@ -93,7 +93,7 @@ function commandOf({ template: { command, artifact } }: Task): readonly string[]
 
 function programOf(task: Task, { environment }: Inputs, command: readonly string[]): Program {
   const name = task.account?.name ?? null;
-  const own = { PATH: searchPath, HOME: homeOf(task), ...(name !== null && { USER: name, LOGNAME: name }) };
+  const own = { PATH: searchPath, LANG: "C.UTF-8", HOME: homeOf(task), ...(name !== null && { USER: name, LOGNAME: name }) };
   return { command, environment: { ...own, ...environment }, cwd: workFolderOf(task) };
 }
 
