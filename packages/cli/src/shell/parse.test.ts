@@ -81,6 +81,8 @@ describe("a command line", () => {
   it.each([
     ["clutser status", 'aether has no command "clutser"', "did you mean: aether cluster"],
     ["cluster statsu", 'aether cluster has no command "statsu"', "did you mean: aether cluster status"],
+    ["stop web", 'aether has no command "stop"', "aether workload stop"],
+    ["logs web --tail=3", "aether logs has no flag --tail", "did you mean: --lines"],
     ["frobnicate", 'aether has no command "frobnicate"', "see: aether --help"],
     ["cluster", "aether cluster needs a command", "see: aether cluster --help"],
     ["events --folow", "aether events has no flag --folow", "did you mean: --follow"],

@@ -65,6 +65,22 @@ function findPath(words: readonly string[], commands: readonly CommandSpec[], gr
   return { path, rest, unknown, helpAsked: rest.includes("--help") || rest.includes("-h") };
 }
 
+/** Hints for what Docker and Nomad have taught people to write. */
+const habits = new Map([
+  ["ps", "did you mean: aether workload list"],
+  ["job", "did you mean: aether workload"],
+  ["rm", "did you mean: aether workload remove WORKLOAD"],
+  ["stop", "did you mean: aether workload stop WORKLOAD, or: aether cluster stop"],
+  ["start", "did you mean: aether workload start WORKLOAD, or: aether cluster start"],
+  ["workload status", "did you mean: aether workload show WORKLOAD"],
+  ["workload scale", "change replicas in its file, then: aether run FILE"],
+  ["logs --tail", "did you mean: --lines"],
+  ["exec -it", "for a terminal: aether shell WORKLOAD"],
+  ["cp -r", "folders are copied without it"],
+]);
+const habitHint = (line: string, word: string): string | undefined =>
+  habits.get([...line.split(" ").slice(1), word.split("=", 1)[0]].join(" "));
+
 /** What ends in this word: `aether status` is `aether cluster status`. */
 function elsewhere(word: string, commands: readonly CommandSpec[]): string | undefined {
   const found = commands.find(({ path, hidden }) => hidden !== true && path.length > 1 && path.at(-1) === word);
@@ -84,7 +100,7 @@ function missingCommand(
   const longer = path.length === 0 ? elsewhere(word, commands) : undefined;
   const right = longer ?? (near === undefined ? undefined : `${prefix} ${near}`);
   const hint = right === undefined ? `see: ${prefix} --help` : `did you mean: ${right}`;
-  return usage(`${prefix} has no command ${JSON.stringify(word)}`, hint);
+  return usage(`${prefix} has no command ${JSON.stringify(word)}`, habitHint(prefix, word) ?? hint);
 }
 
 /** What may follow a path, in the order of the table. */
@@ -159,7 +175,7 @@ function unknownFlag(word: string, flags: readonly Flag[], line: string) {
   );
   return usage(
     `${line} has no flag ${word.split("=", 1)[0]}`,
-    near === undefined ? `see: ${line} --help` : `did you mean: --${near}`,
+    habitHint(line, word) ?? (near === undefined ? `see: ${line} --help` : `did you mean: --${near}`),
   );
 }
 

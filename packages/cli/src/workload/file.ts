@@ -20,6 +20,11 @@ export async function readWorkloadFile(
   env: Surroundings["env"],
 ): Promise<ParsedWorkload> {
   if (name !== undefined && !isName(name)) throw usage(`--name must be ${nameValue.rule}`, "for example --name web-2");
+  if (/\.jar$/i.test(path))
+    throw usage(
+      `${printable(path)} is a program, not a workload file`,
+      `run a TOML file with the line: artifact = ${JSON.stringify(resolve(path))}`,
+    );
   const text = await readTextFile(path, {
     what: "the workload file",
     hint: "for an example, see: aether run --help",

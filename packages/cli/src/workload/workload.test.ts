@@ -7,6 +7,7 @@ import type { Api } from "../context/api.ts";
 import { Evacuation } from "../placement/evacuation.ts";
 import { painter } from "../shell/shell.ts";
 import { auctionOf, renderAuction } from "./auction.ts";
+import { readWorkloadFile } from "./file.ts";
 import { outcomeOf } from "./outcome.ts";
 
 const instance = (more: Partial<InstanceShown> = {}) =>
@@ -92,4 +93,10 @@ it.each<[Partial<WorkloadShown>, string, boolean]>([
   await evacuation.look();
   expect(await evacuation.look()).toEqual({ text: "1 instance to go", advanced: false, busy });
   expect(told).toEqual([`web.0 ${words}`]);
+});
+
+it("a .jar in place of the workload file gets the line that runs it", async () => {
+  await expect(readWorkloadFile("/srv/a.jar", undefined, {})).rejects.toMatchObject({
+    hint: expect.stringContaining('artifact = "/srv/a.jar"'),
+  });
 });
