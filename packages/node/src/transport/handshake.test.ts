@@ -1,6 +1,14 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { encodeHello, parseHello, type Hello } from "./handshake.ts";
+import {
+  encodeHello,
+  judgeHello,
+  levelFeature,
+  parseHello,
+  type Hello,
+  type HelloJudge,
+  type Incarnations,
+} from "./handshake.ts";
 import { decodeChunk, encodeChunk, encodeWord, parseWord, type SnapshotWord } from "./snapshot-words.ts";
 
 const hello: Hello = { cluster: "a".repeat(32), from: 1, to: 2, incarnation: 1_763_000_000_000, build: "0.1.0", features: ["x"] };
@@ -85,4 +93,11 @@ describe("snapshot chunks", () => {
       expect(decodeChunk(good.subarray(0, at))).toBeNull();
     }
   });
+});
+
+it("a peer is refused from one feature level below the cluster's", () => {
+  const incarnations = { admit: () => true } as unknown as Incarnations;
+  const judge: HelloJudge = { cluster: hello.cluster, self: 2, standing: () => "welcome", incarnations, level: () => 3 };
+  const verdicts = [2, 3, 4].map((level) => judgeHello(judge, { ...hello, features: [levelFeature(level)] }, "n1", null));
+  expect(verdicts).toEqual(["tooOld", null, null]);
 });
