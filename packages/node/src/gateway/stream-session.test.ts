@@ -1,5 +1,5 @@
 import { Packr } from "msgpackr";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { streamInFlightMax } from "@aether/core/api/stream-frames";
 import { reject, type Command } from "@aether/core/kernel/command";
 import type { Identity } from "@aether/core/kernel/event";
@@ -32,7 +32,10 @@ const arrange = (caller: Identity = operator, row?: object) => {
   const held: { s: Submission; done: (a: Answer) => void }[] = [];
   const denied: string[] = [];
   const unread: (() => void)[] = [];
-  const state = { buffered: 0, paused: false, closed: 0 };
+  const state = { buffered: 0, paused: false, closed: 0, commandMs: 0 };
+  const began = Math.ceil(performance.now());
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => began + held.length * state.commandMs);
+  onTestFinished(() => clock.mockRestore());
   const socket: StreamSocket = {
     get bufferedAmount() {
       return state.buffered;
@@ -128,19 +131,19 @@ describe("a command stream", () => {
     t.send(...Array.from({ length: streamInFlightMax + 1 }, (_, i) => [i, { type: "SetSetting", id: "a", value: i }, null]));
     await settled();
     expect(t.sent[1]?.map((f) => (f as unknown[]).slice(0, 3))).toEqual([[streamInFlightMax, 0, "too_many"]]);
-    await expect.poll(() => t.held.length, { timeout: 10_000 }).toBe(streamInFlightMax);
+    expect(t.held).toHaveLength(streamInFlightMax);
     t.held[0]?.done(ok(5));
     t.send([9000, { type: "SetSetting", id: "a", value: 1 }, null]);
     expect(t.held).toHaveLength(streamInFlightMax + 1);
     expect(t.session.inFlight).toBe(streamInFlightMax);
   });
 
-  it("lets other work run within a long message, and keeps the order of commands", async () => {
+  it("lets other work run between costly commands, and keeps their order", async () => {
     const t = arrange();
-    const frames = Array.from({ length: 401 }, (_, i) => [i, { type: "SetSetting", id: "a", value: i }, null]);
-    t.send(...frames.slice(0, -1));
-    t.send(frames.at(-1));
-    expect(t.held.length).toBeLessThan(400);
+    t.state.commandMs = 1;
+    const frames = Array.from({ length: 40 }, (_, i) => [i, { type: "SetSetting", id: "a", value: i }, null]);
+    for (let at = 0; at < frames.length; at += 10) t.send(...frames.slice(at, at + 10));
+    expect(t.held).toHaveLength(20);
     await settled();
     expect(t.held.map(({ s }) => s.command["value"])).toEqual([...frames.keys()]);
   });

@@ -20,8 +20,9 @@ const resumeBelowBytes = 256 * 1024;
 const dropAboveBytes = 64 * 1024 * 1024;
 /** Rows answered at once, about; the others wait for the readers' share of the event loop. */
 const readBytesMax = 512 * 1024;
-/** Of a longer message, the rest waits for later turns of the event loop: thousands of costly commands would hold up the heartbeats. */
-const commandsPerTurn = 256;
+/** After so much work, commands wait for the next turn of the event loop: thousands of costly ones would hold up the heartbeats. */
+const turnMs = 20;
+const commandsPerStep = 16;
 const readDeadlineMs = 5_000;
 const limits = { inFlight: streamInFlightMax, messageBytes: streamMessageBytesMax };
 
@@ -129,13 +130,22 @@ interface ParsedFrame {
 /** Serves one connection's commands in their order. */
 function inTurns(serve: (frame: ParsedFrame) => void): (frames: readonly ParsedFrame[]) => void {
   const waiting: ParsedFrame[] = [];
-  const takeTurn = (): void => {
-    const frames = waiting.splice(0, commandsPerTurn);
-    if (waiting.length > 0) setImmediate(takeTurn);
-    for (const frame of frames) serve(frame);
+  let spentMs = 0;
+  const work = (): void => {
+    while (waiting.length > 0 && spentMs < turnMs) {
+      const began = performance.now();
+      for (const frame of waiting.splice(0, commandsPerStep)) serve(frame);
+      spentMs += performance.now() - began;
+      if (spentMs >= turnMs) setImmediate(nextTurn);
+    }
+  };
+  const nextTurn = (): void => {
+    spentMs = 0;
+    work();
   };
   return (frames) => {
-    if (waiting.push(...frames) === frames.length) takeTurn();
+    waiting.push(...frames);
+    work();
   };
 }
 
