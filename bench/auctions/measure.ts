@@ -6,9 +6,9 @@ import type { AuctionsData, BiddersStep, Burst, FleetStep } from "./figures.ts";
 import { burst, listAll, oneByOne, scarcity, withBidders } from "./loads.ts";
 import { Market } from "./market.ts";
 
-/** The fleet stops growing so long after the start. The tables show the size that it has reached. */
-const growthMsMax = 165_000;
-const joinsAtOnce = 1_000;
+/** No further nodes begin to join so long after the start. The tables show the size that it has reached. */
+const growthMsMax = 160_000;
+const joinsAtOnce = 2_000;
 /** A node takes 1,000 instances, and all loads of a step must fit. */
 const burstPerNodeMax = 400;
 

@@ -4,7 +4,7 @@ import { atLeast, atMost } from "../goals.ts";
 import { highest, median, sum } from "../statistics.ts";
 import { fixed, markdown, range, whole } from "../table.ts";
 import { targetsTable, type TargetRow } from "../targets.ts";
-import type { AuctionsData, Burst } from "./figures.ts";
+import type { AuctionsData } from "./figures.ts";
 
 export const auctionsBlock = (data: AuctionsData): string =>
   [targetsTable(auctionGoals(data)), ...[bursts, alone, bidders, facts].map((block) => block(data))].join("\n\n");
@@ -12,11 +12,10 @@ export const auctionsBlock = (data: AuctionsData): string =>
 const allBidders = 5_000;
 
 export function auctionGoals({ steps, bidders: all, overbooked, placedTwice, elections }: AuctionsData): readonly TargetRow[] {
-  const rate = ({ placed, wanted, perSecond }: Burst): number => (placed < wanted ? 0 : perSecond);
   const inTime = all.find(({ asked }) => asked >= allBidders)?.rounds.map((round) => round.inTime) ?? [];
   return [
     ...steps.flatMap((step) =>
-      step.bursts.map((each) => atLeast(`placements/s, ${whole(step.nodes)} nodes, many ${each.what}`, rate(each), 2_000)),
+      step.bursts.map((each) => atLeast(`placements/s, ${whole(step.nodes)} nodes, many ${each.what}`, each.perSecond, 2_000)),
     ),
     atLeast(`bids of ${whole(allBidders)} inside ${windowMs} ms, median`, median(inTime), allBidders),
     atMost("overbooked nodes", overbooked, 0, ""),
@@ -36,7 +35,7 @@ const bursts = ({ steps }: AuctionsData): string =>
         `${whole(each.p50)} / ${whole(each.p99)}`,
         fixed(each.leaderCpuMs, 2),
         batchBytes.length,
-        whole(sum(batchBytes) / placed),
+        placed < wanted ? "" : whole(sum(batchBytes) / placed),
         `${whole(each.slowestWriteMs)} ms`,
       ]),
     ),

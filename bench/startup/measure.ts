@@ -15,7 +15,7 @@ import { realAgent } from "./real-agent.ts";
 const exec = promisify(execFile);
 const trial = join(import.meta.dirname, "trial.ts");
 const vmRecipe = join(import.meta.dirname, "../../fixtures/workloads/vm-image");
-const withinMs = 40_000;
+const withinMs = { here: 35_000, inGuest: 60_000 };
 
 export async function measureStartup(stage: Stage): Promise<StartupData> {
   const rounds = stage.options.quick ? 1 : 7;
@@ -49,7 +49,7 @@ async function timesOf(kind: string, output: Promise<string>): Promise<StartTime
 }
 
 async function here(kind: string, rounds: number): Promise<string> {
-  const args = [...agentNodeOptions, trial, kind, String(rounds), String(withinMs), join(vmRecipe, "built")];
+  const args = [...agentNodeOptions, trial, kind, String(rounds), String(withinMs.here), join(vmRecipe, "built")];
   return (await exec(process.execPath, args)).stdout;
 }
 
@@ -59,7 +59,7 @@ async function inGuest(rounds: number): Promise<string> {
   try {
     buildExampleImage(join(folder, "image.tar"));
     guest = await bootGuest({ folder, programs: [trial] });
-    const script = `TMPDIR=/var/tmp node ${agentNodeOptions.join(" ")} trial.mjs container ${rounds} ${withinMs} /payload`;
+    const script = `TMPDIR=/var/tmp node ${agentNodeOptions.join(" ")} trial.mjs container ${rounds} ${withinMs.inGuest} /payload`;
     return await guest.run(script);
   } finally {
     await guest?.close();
