@@ -12,6 +12,7 @@ import { renderTable, type Column } from "../shell/table.ts";
 import { connectContext, contextOf, type Connection } from "../context/connection.ts";
 import { findExpiring, renderExpiring, type Expiring } from "./expiring.ts";
 import { keepEndpoints } from "./keep-endpoints.ts";
+import { ownTenant } from "../identity/person.ts";
 import { viewCluster, type ClusterView, type MemberView } from "../members/members.ts";
 import { renderNotes } from "./status-notes.ts";
 import { readUpgrade, renderUpgrade, runningId, upgradeStatus, type UpgradeStatus } from "./versions.ts";
@@ -40,7 +41,16 @@ export type StatusView = ClusterView & {
 const askMs = 2_000;
 
 async function look(call: Invocation, shell: Shell): Promise<StatusView> {
-  const connection = await connectContext(await contextOf(call, shell));
+  const context = await contextOf(call, shell);
+  const tenant = await ownTenant(context);
+  // Every member would refuse, which looks like a lost quorum.
+  if (tenant !== undefined)
+    throw new Failure(
+      exit.rejected,
+      `the people of tenant ${tenant} may not see the cluster's status`,
+      `see: aether tenant show ${tenant}`,
+    );
+  const connection = await connectContext(context);
   try {
     const [upgrade, seen, backup, workloads] = await Promise.all([
       readUpgrade(connection.api, "stale"),

@@ -11,7 +11,7 @@ export function checked<A>(call: Invocation, what: string, schema: Schema.Codec<
   const result = Schema.decodeUnknownResult(schema)(value);
   if (result._tag === "Success") return result.success;
   const why = Number.isNaN(value)
-    ? "that is not an amount"
+    ? `that is not ${/^--(?:memory|disk) /.test(what) ? "a size with its unit, such as 16GiB" : "an amount"}`
     : faultsOf(result.failure.issue)[0]?.replace(/^(?:the whole|field "\d+"): /, "");
   throw usage(`${what}: ${why}`, `see: ${["aether", ...call.command.path, "--help"].join(" ")}`);
 }

@@ -54,6 +54,7 @@ describe("a shared cluster", { timeout: 180_000 }, () => {
 
   it("lets a tenant's people work on their own workloads", async () => {
     const access = join(operator.folder, "access.pem");
+    expect(await admin("tenant set shop --memory 16", 2)).toContain("16GiB");
     await admin("tenant set shop --instances 1 --cpu 2");
     await admin(`operator add deploy --tenant shop --file ${access}`);
     expect(await shop(`context import ${access}`)).toContain("deploy@shop");
@@ -73,6 +74,7 @@ describe("a shared cluster", { timeout: 180_000 }, () => {
 
   it("shows them nothing else, at any member", async () => {
     await admin("tenant set bank");
+    expect(await shop("cluster status", 4)).toContain("may not see");
     const { digest, bytes } = await operator.json<ArtifactShown>("artifact", "upload", write("vault.bin", "not the shop's"));
     const other = (await operator.json<WorkloadShown>("workload", "show", "vault")).instances[0]!;
     const connection = await connectContext((await readContexts(shopHome)).contexts[0]!);
