@@ -75,7 +75,7 @@ async function waitingFailure({ api, context }: Connection, { name, waiting, des
   if (waiting === null) return new Failure(exit.notReady, `${name} has no due time yet`, "see: aether cluster status");
   const head = `${name} waits for a node${desired > 1 ? ` for ${waiting.instances} of ${desired} instances` : ""}:`;
   const lines = [head, ...waiting.reasons.map((reason) => `  ${printable(reason.text)}`), `it is tried again ${waiting.retry}`];
-  const remedy = waiting.reasons.map(({ reason }) => remedies[reason]).find((text) => text !== undefined);
+  const remedy = waiting.reasons.map(({ reason }) => remedies[reason]).find((each) => each !== undefined);
   return new Failure(
     exit.notReady,
     lines.join("\n"),
