@@ -1,4 +1,4 @@
-/** What must hold of the programs that really run, judged before each start and when a placement ends. */
+/** What must hold of the programs that really run, judged before each start and after each entry. */
 import { stopMs } from "@aether/core/agent-protocol/times";
 import type { Task } from "@aether/node/agent/runtime/runtime";
 import type { Scene } from "../agents/scene.ts";
@@ -35,6 +35,14 @@ export class ProgramRules {
     hold(phase !== "succeeded" || this.#jobs.has(id), "a stop is not taken for success", () => id);
   }
 
+  checkLeases(): void {
+    for (const machine of this.#machines) {
+      if (machine.box.jobs.mayRunSingletons || !this.#couldAct(machine)) continue;
+      const singletons = machine.programs.running.filter(({ template }) => template.singleton);
+      hold(singletons.length === 0, "a singleton ends with its lease", () => `${machine.box.label} runs ${idsOf(singletons)}`);
+    }
+  }
+
   beforeStart(machine: Machine, task: Task): void {
     const { running, latest } = machine.programs;
     const why = (): string => `${machine.box.label} starts ${task.id} beside ${idsOf(running)}`;
@@ -64,8 +72,11 @@ export class ProgramRules {
   }
 
   /** An operator has given up a box that has power, and whose agent could not act. The product promises nothing then. */
-  #needsFence({ box }: Machine, { id }: Task): boolean {
-    const couldAct = box.process?.paused === false && this.#scene.cluster.world.now > box.actsSince + stopMs;
-    return this.#abandoned.has(id) && !couldAct;
+  #needsFence(machine: Machine, { id }: Task): boolean {
+    return this.#abandoned.has(id) && !this.#couldAct(machine);
+  }
+
+  #couldAct({ box }: Machine): boolean {
+    return box.process?.paused === false && this.#scene.cluster.world.now > box.actsSince + stopMs;
   }
 }

@@ -87,6 +87,7 @@ export class Workloads {
       this.#programRules.committed(event);
       if (event.type === "PlacementMade") this.#strikeWinner(event.node);
     }
+    this.#programRules.checkLeases();
     this.#logRules.committed(events);
   }
 
