@@ -13,7 +13,7 @@ const shared = {
 
 /**
  * Two projects. `unit` shares one module graph between files, which is what makes it fast; `process` gives each file a
- * process of its own, because those tests start daemons, bind ports and send signals. They wait most of the time: four at a time.
+ * process of its own, because those tests start daemons, bind ports and send signals. They wait most of the time: three at a time.
  * What they start is what is shipped, the bundles, which start in less than half the CPU time of the sources: built before them.
  */
 export default defineConfig({
@@ -44,7 +44,7 @@ export default defineConfig({
           include: ["packages/*/src/**/*.process.test.ts", ".ci/**/*.process.test.ts"],
           globalSetup: [".ci/build-first.ts"],
           pool: "forks",
-          maxWorkers: 4,
+          maxWorkers: 3,
           sequence: { groupOrder: 1 },
           testTimeout: 120_000,
           hookTimeout: 120_000,

@@ -56,7 +56,7 @@ export const runKeys = {
     "When a job runs, in cron's form. Of six fields the first is seconds.",
   ),
   time_zone: key(is.textOf(64), '"Europe/Berlin"', "UTC", "The schedule's time zone, by its IANA name."),
-  singleton: key(is.truth, "true", "`false`", "No instance ever runs twice. It stops when its node is cut off."),
+  singleton: key(is.truth, "true", "`false`", "Never placed twice. Its agent stops it when it is cut off."),
   environment: withSecrets(key(is.variables, '{ LOG_LEVEL = "info" }', "none", "Environment variables.")),
   labels: key(is.labels, '{ team = "shop" }', "none", "Your own notes on the workload."),
 };
