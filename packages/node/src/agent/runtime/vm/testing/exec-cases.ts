@@ -26,8 +26,8 @@ export function execCases(running: () => readonly [Runtime, Task]): void {
   });
 
   // It fails now and then: docs/virtual-machines.md, "Known fault".
-  const knownFault = it.runIf(process.env["AETHER_KNOWN_FAULTS"] === "1");
-  knownFault("ends a killed command, and leaves its unread input and output to nobody", async () => {
+  const triesKnownFaults = process.env["AETHER_KNOWN_FAULTS"] === "1";
+  it.runIf(triesKnownFaults)("ends a killed command, and leaves its unread input and output to nobody", async () => {
     const flood = await exec({ command: ["yes"] });
     flood.stdin.write("touch /run/leaked\n".repeat(100_000));
     await expect.poll(() => flood.stdout.readableLength).toBeGreaterThan(0);
