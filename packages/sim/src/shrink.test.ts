@@ -19,7 +19,8 @@ describe("making a broken run smaller", () => {
     expect(least.without).not.toContain("crash");
     expect(least.without).toHaveLength(faultKinds.length - 1);
     expect(least.forMs).toBe(1_125);
-    expect(runs).toBeLessThanOrEqual(40);
+    // One for each kind of fault, three halvings that still break it, and one that does not.
+    expect(runs).toBe(faultKinds.length + 4);
     const kinds = faultKinds.filter((kind) => kind !== "crash").join();
     expect(commandFor(least)).toBe(`npm run sim -- --seed 3 --for 1125 --without ${kinds} --timeline`);
   });

@@ -5,7 +5,7 @@ import { faultKinds, type RunOptions } from "./plan.ts";
 /** A safety phase is not made shorter than this. */
 const shortestMs = 250;
 /** Runs made at most to make one smaller. */
-const runsMax = 48;
+const runsMax = faultKinds.length + 12;
 
 export interface Shrunk {
   readonly options: RunOptions;
