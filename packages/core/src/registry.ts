@@ -5,6 +5,8 @@ import { agentToken } from "./agent-token/agent-token.ts";
 import { artifact } from "./artifact/artifact.ts";
 import { backup } from "./backup-job/backup.ts";
 import { cluster } from "./cluster-rules/cluster.ts";
+import { fence } from "./fence/fence.ts";
+import { fencing } from "./fencing/fencing.ts";
 import { generation } from "./generation/generation.ts";
 import { instanceCondition } from "./instance-condition/instance-condition.ts";
 import { instance } from "./instance/instance.ts";
@@ -40,6 +42,8 @@ const nouns: readonly Noun[] = [
   volume,
   placement,
   auction,
+  fencing,
+  fence,
 ];
 
 export const registry: Registry = makeRegistry([

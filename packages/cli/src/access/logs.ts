@@ -11,7 +11,7 @@ import { PlacementLog, type LogOutput } from "./placement-log.ts";
 
 const watchMs = 1_000;
 const followedMax = 100;
-const finalStates = new Set(["stopped", "succeeded", "failed", "refused", "abandoned", "removed"]);
+const finalStates = new Set(["stopped", "succeeded", "failed", "refused", "abandoned", "fenced", "removed"]);
 
 export const run: Run = async (call, shell) => {
   if (call.switched("follow") && call.switched("previous"))

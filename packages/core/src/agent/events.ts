@@ -4,7 +4,7 @@ import { TokenId } from "../agent-token/commands.ts";
 import { Sha256 } from "../agent-token/events.ts";
 import { Profile } from "../agent-token/profile.ts";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
-import { Index, text } from "../kernel/fields.ts";
+import { between, Index, text } from "../kernel/fields.ts";
 import { reasonCharsMax } from "../node/events.ts";
 
 const first = { v: 1, level: 3 } as const;
@@ -31,6 +31,8 @@ export const Report = Schema.Struct({
   obeys: Schema.NullOr(Index),
   /** There while the states of its things have not all been recorded in this generation. */
   partial: Schema.optionalKey(Schema.Literal(true)),
+  /** It runs no singleton unless this watchdog is armed. `virtual`: a hypervisor or the kernel can pause it. */
+  watchdog: Schema.optionalKey(Schema.Struct({ timeoutMs: between(1_000, 600_000), virtual: Schema.Boolean })),
 });
 export type Report = typeof Report.Type;
 

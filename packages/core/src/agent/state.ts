@@ -72,11 +72,12 @@ function managedKeys({ left, managed, revoked, duty }: AgentRow, id: string): re
   return [revoked || duty === "shutting-down" ? "leaving" : "staying"];
 }
 
-export const agents: Table<AgentRow, "standing" | "contact" | "generation" | "managed" | "bay" | "has"> = {
+export const agents: Table<AgentRow, "standing" | "contact" | "silent" | "generation" | "managed" | "bay" | "has"> = {
   name: "agent",
   indexes: {
     standing: (row) => [standingOf(row)],
     contact: ifActive((row) => row.contact),
+    silent: (row) => (isJudged(row) && (row.contact === "suspected" || row.contact === "lost") ? [row.contact] : []),
     generation: ifActive((row) => String(reportedIn(row))),
     managed: managedKeys,
     bay: ({ profile: { labels } }) => (labels["chassis"] === undefined ? [] : [`${labels["chassis"]}/${Number(labels["slot"])}`]),

@@ -24,4 +24,4 @@ export function quorumWithout(world: World, name: string): QuorumWithout {
 }
 
 /** A joining node without a past cannot be in a quorum yet; one that was replaced has an old number in there. */
-const mayVote = (row: NodeRow): boolean => row.duty !== "joining" || row.retired.length > 0;
+export const mayVote = (row: NodeRow): boolean => row.duty !== "joining" || row.retired.length > 0;

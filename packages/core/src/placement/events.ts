@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { Stamp } from "../agent/events.ts";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
-import { Index, NodeName, Timestamp } from "../kernel/fields.ts";
+import { Index, NodeName, text, Timestamp } from "../kernel/fields.ts";
 import { Name, Resources, WorkloadType } from "../workload-spec/spec.ts";
 import { PlacementReport } from "./report.ts";
 
@@ -29,6 +29,8 @@ export const PlacementMade = defineEvent({
     /** Fixed ports of the node, such as "80/tcp". */
     ports: optional(Schema.Array(Schema.String)),
     exclusive: optional(Schema.Literal(true)),
+    singleton: optional(Schema.Literal(true)),
+    stay: optional(Schema.Literal(true)),
     /** How many placements of the instance were refused in a row before it. */
     refusals: optional(Index),
     dueAt: optional(Timestamp),
@@ -55,8 +57,10 @@ export const PlacementRestartOrdered = defineEvent({ ...first, type: "PlacementR
 export const PlacementMoveRequested = defineEvent({ ...first, type: "PlacementMoveRequested", fields: {} });
 /** It has finished, and its instance is to run again. */
 export const PlacementRetired = defineEvent({ ...first, type: "PlacementRetired", fields: {} });
-/** Its node was shut down or replaced, and holds no lease. */
-export const PlacementAbandoned = defineEvent({ ...first, type: "PlacementAbandoned", fields: {} });
+/** Its node was shut down or replaced, and holds no lease. `because`: an operator's statement that the box is off. */
+export const PlacementAbandoned = defineEvent({ ...first, type: "PlacementAbandoned", fields: { because: optional(text(500)) } });
+/** The fence of its node is proven. */
+export const PlacementFenced = defineEvent({ ...first, type: "PlacementFenced", fields: {} });
 export const PlacementForgotten = defineEvent({ ...first, type: "PlacementForgotten", fields: {} });
 
 export const placementEvents = [
@@ -67,6 +71,7 @@ export const placementEvents = [
   PlacementMoveRequested,
   PlacementRetired,
   PlacementAbandoned,
+  PlacementFenced,
   PlacementForgotten,
 ];
 export type PlacementEvent = EventOf<(typeof placementEvents)[number]>;

@@ -14,7 +14,7 @@ export interface PlacementRow extends Omit<typeof PlacementMade.Type, "type" | "
   readonly moving: boolean;
   readonly retired: boolean;
   readonly report: { readonly stamp: Stamp; readonly state: PlacementReport } | null;
-  readonly ended: (typeof finalPhases)[number] | "abandoned" | null;
+  readonly ended: (typeof finalPhases)[number] | "abandoned" | "fenced" | null;
   /** When its phase last changed. */
   readonly since: number;
 }
@@ -23,7 +23,25 @@ export type Placement = Stored<PlacementRow>;
 /** It is wanted running. */
 export const isActive = ({ ended, stop }: PlacementRow): boolean => ended === null && stop === null;
 
-export const placements: Table<PlacementRow, "workload" | "view" | "node" | "exclusive" | "port" | "preempted" | "tenant"> = {
+/** A fence's proof ends it. A daemon, and a workload that stays, start again when their node does. */
+export const endsByFence = ({ ended, workloadType, stay }: PlacementRow): boolean =>
+  ended === null && workloadType !== "daemon" && stay !== true;
+
+export const boxKey = (node: string, incarnation: number): string => `${node}/${incarnation}`;
+
+type PlacementIndex =
+  | "workload"
+  | "view"
+  | "node"
+  | "exclusive"
+  | "port"
+  | "preempted"
+  | "tenant"
+  | "movable"
+  | "singleton"
+  | "staying";
+
+export const placements: Table<PlacementRow, PlacementIndex> = {
   name: "placement",
   indexes: {
     workload: (row) => [row.workload],
@@ -33,6 +51,9 @@ export const placements: Table<PlacementRow, "workload" | "view" | "node" | "exc
     exclusive: (row) => (row.ended === null && row.exclusive === true && row.workloadType !== "daemon" ? [row.node] : []),
     port: ({ ended, node, ports = [] }) => (ended === null ? ports.map((port) => `${node}:${port}`) : []),
     tenant: (row) => (row.tenant !== undefined && isActive(row) ? [row.tenant] : []),
+    movable: (row) => (endsByFence(row) ? [boxKey(row.node, row.incarnation)] : []),
+    singleton: (row) => (endsByFence(row) && row.singleton === true ? [boxKey(row.node, row.incarnation)] : []),
+    staying: (row) => (row.stay === true && isActive(row) ? [row.node] : []),
   },
   sums: { node: (row) => row.reservation, tenant: (row) => row.reservation },
 };
@@ -86,6 +107,8 @@ export function evolvePlacement(
       return { ...row, retired: true };
     case "PlacementAbandoned":
       return { ...row, ended: "abandoned", since: at };
+    case "PlacementFenced":
+      return { ...row, ended: "fenced", since: at };
     case "PlacementForgotten":
       return undefined;
     default:

@@ -19,6 +19,11 @@ export const Pool = Schema.Struct({
   preemption: Schema.Boolean,
   /** How many nodes one auction asks at most. */
   biddersMax: between(1, 10_000),
+  /** From the suspicion of a node to the first level of its fence. */
+  fenceAfterMs: between(0, 86_400_000),
+  /** While at least so many nodes, and more than this share, are silent, none is fenced. */
+  fenceGuardNodes: between(1, 100_000),
+  fenceGuardPercent: between(0, 100),
 });
 export type Pool = typeof Pool.Type;
 

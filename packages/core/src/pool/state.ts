@@ -4,7 +4,15 @@ import { defaultBidRules } from "../bid/score.ts";
 import type { Table, World } from "../kernel/world.ts";
 import type { Pool, PoolEvent } from "./events.ts";
 
-export const defaultPool: Pool = { selector: {}, ...defaultBidRules, preemption: false, biddersMax: 256 };
+export const defaultPool: Pool = {
+  selector: {},
+  ...defaultBidRules,
+  preemption: false,
+  biddersMax: 256,
+  fenceAfterMs: 5_000,
+  fenceGuardNodes: 3,
+  fenceGuardPercent: 30,
+};
 
 export const pools: Table<Pool, "has"> = {
   name: "pool",

@@ -203,6 +203,8 @@ export class WorkloadAuction {
         ...(generation > 1 && { generation }),
         ...(this.#ports.length > 0 && { ports: this.#ports }),
         ...(isExclusive(this.#spec) && { exclusive: true }),
+        ...(this.#spec.template.singleton && { singleton: true }),
+        ...(this.#spec.template.stay === true && { stay: true }),
         ...(refusals > 0 && { refusals }),
         ...(dueAt !== null && { dueAt }),
         ...(tenant !== undefined && { tenant }),

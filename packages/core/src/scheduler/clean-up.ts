@@ -1,7 +1,10 @@
 /** Removes the rows that a workload needs no longer, and at last its own. */
+import { agents } from "../agent/state.ts";
+import { isProven } from "../fence/state.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
-import { PlacementAbandoned, PlacementForgotten } from "../placement/events.ts";
+import { PlacementAbandoned, PlacementFenced, PlacementForgotten } from "../placement/events.ts";
+import { endsByFence, type Placement } from "../placement/state.ts";
 import { VolumeDeletionOrdered, VolumeReleased } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
 import { WorkloadPurged, WorkloadPurgeOrdered, WorkloadRetained, WorkloadRevisionsDropped } from "../workload/events.ts";
@@ -19,9 +22,7 @@ export function cleanUp(
 ): readonly DomainEvent[] {
   const isPurged = row.wanted === "purged";
   const live = instances.flatMap(({ placements }) => placements.filter((each) => each.row.ended === null));
-  const events: DomainEvent[] = live
-    .filter((each) => presenceOf(world, each.row) === "gone")
-    .map((each) => PlacementAbandoned.of(each.id, {}));
+  const events: DomainEvent[] = live.flatMap((each) => endOf(world, each) ?? []);
   for (const { inSpec, placements } of instances) {
     const ended = placements.filter((each) => each.row.ended !== null);
     for (const each of ended.slice(inSpec && !isPurged ? endedKept : 0)) events.push(PlacementForgotten.of(each.id, {}));
@@ -42,4 +43,13 @@ export function cleanUp(
     events.push((data.length > 0 ? WorkloadRetained : WorkloadPurgeOrdered).of(id, {}));
   if (isPurged && live.length === 0 && data.length === 0) events.push(WorkloadPurged.of(id, {}));
   return events;
+}
+
+/** Without a receipt. Giving up a box does not prove that its singletons have ended. */
+function endOf(world: World, { id, row }: Placement): DomainEvent | null {
+  if (endsByFence(row) && isProven(world, row.node, row.incarnation)) return PlacementFenced.of(id, {});
+  if (presenceOf(world, row) !== "gone") return null;
+  const agent = world.get(agents, row.node)?.row;
+  const hasEnded = (agent?.incarnation === row.incarnation && agent.vacated) || isProven(world, row.node, row.incarnation);
+  return hasEnded || row.singleton !== true || row.workloadType === "daemon" ? PlacementAbandoned.of(id, {}) : null;
 }

@@ -1,5 +1,6 @@
 /** What the rows say of a node: whether it may take a workload, and what has become of its placements. */
 import { agents, isGone, standingOf, type AgentRow } from "../agent/state.ts";
+import { isFencedOff, isProven } from "../fence/state.ts";
 import type { World } from "../kernel/world.ts";
 import type { PlacementRow } from "../placement/state.ts";
 import { hasLabels, poolOf } from "../pool/state.ts";
@@ -17,7 +18,7 @@ export function candidateOf(world: World, name: string): Candidate | undefined {
   const row = world.get(agents, name)?.row;
   if (row === undefined || standingOf(row) !== "active") return undefined;
   const { profile, incarnation, duty, contact } = row;
-  const silent = contact === "reachable" ? null : "contact";
+  const silent = contact === "reachable" && !isFencedOff(world, name) ? null : "contact";
   return { name, profile, incarnation, pool: poolOf(world, profile), unavailable: duty === "on-duty" ? silent : "duty" };
 }
 
@@ -38,5 +39,5 @@ export function presenceOf(world: World, { node, incarnation }: PlacementRow): "
   if (row === undefined) return "gone";
   if (row.incarnation !== incarnation) return row.handover === null ? "gone" : "lost";
   if (row.left) return isGone(row) ? "gone" : "lost";
-  return row.revoked || row.contact === "lost" ? "lost" : "present";
+  return row.revoked || row.contact === "lost" || isProven(world, node, incarnation) ? "lost" : "present";
 }

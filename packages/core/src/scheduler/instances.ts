@@ -39,7 +39,7 @@ export const isReady = (world: World, { row }: Placement): boolean =>
   isActive(row) && isServing(row) && presenceOf(world, row) === "present";
 
 export const isExclusive = ({ type, template }: WorkloadSpec): boolean =>
-  type === "daemon" || template.singleton || template.volumes.length > 0;
+  type === "daemon" || template.singleton || template.stay === true || template.volumes.length > 0;
 
 const hasFinished = ({ row: { ended, stop, retired, report } }: Placement, run: number): boolean =>
   (ended === "succeeded" || (ended === "failed" && stop === null)) && !retired && report?.state.run === run;

@@ -18,7 +18,7 @@ export const InstanceShown = named(
     workload: Text,
     node: Text,
     /** `placed`: no receipt yet. `unknown`: its node is lost. `abandoned`: its node is gone without a receipt. */
-    state: Schema.Literals(["placed", ...phases, "unknown", "abandoned"]),
+    state: Schema.Literals(["placed", ...phases, "unknown", "abandoned", "fenced"]),
     health: Health,
     ready: Schema.Boolean,
     /** Of its first port: a URL for http and https, else "host:port". */

@@ -1,6 +1,7 @@
 /** An instance that needs a node, and what stands in the way of its auction. */
 import { agents } from "../agent/state.ts";
 import type { Reason } from "../auction/reasons.ts";
+import { isProven } from "../fence/state.ts";
 import type { World } from "../kernel/world.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
 import { volumesOf } from "../volume/state.ts";
@@ -95,11 +96,12 @@ const volumeNodeText: Readonly<Record<string, string>> = {
 };
 
 const unprovenText = (instance: string, node: string): string =>
-  `${instance} may still run on ${node}. If that box is off for good: aether node shutdown ${node} --force --reason TEXT`;
+  `${instance} may still run on ${node}. If you know that box to be off: aether fence confirm ${node} --because TEXT`;
 
 /** After a recovery a node may run a placement of which the cluster has no row. */
 const strayNode = (world: World, instance: string): string | undefined =>
-  world.by(agents, "has", "strays").find(({ row }) => {
+  world.by(agents, "has", "strays").find(({ id, row }) => {
+    if (isProven(world, id, row.incarnation)) return false;
     const strays = row.report?.state.strays ?? [];
     return strays.length >= straysMax || strays.some((thing) => thing.startsWith(`placement/${instance}.`));
   })?.id;

@@ -104,6 +104,8 @@ export const Template = Schema.Struct({
   }),
   /** No instance runs twice at a time. It runs only under its node's lease. */
   singleton: Schema.Boolean,
+  /** An instance never moves, and needs no lease. */
+  stay: optional(Schema.Literal(true)),
   vm: optional(Machine),
 });
 export type Template = typeof Template.Type;

@@ -4,6 +4,7 @@ import { isEvacuated } from "@aether/core/agent/decide";
 import { agents } from "@aether/core/agent/state";
 import type { Outcome } from "@aether/core/auction/commands";
 import { auctions } from "@aether/core/auction/state";
+import { fences } from "@aether/core/fence/state";
 import { generations, isSettled } from "@aether/core/generation/state";
 import type { Command } from "@aether/core/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
@@ -39,7 +40,7 @@ const [largeInstances, pauseMsPerInstance] = [100, 0.1];
 
 export const workloadController = (ports: AuctionPorts): NodeController => ({
   name: "workloads",
-  watches: [workloads, placements, volumes, agents, pools, tenants, generations].map(({ name }) => name),
+  watches: [workloads, placements, volumes, agents, fences, pools, tenants, generations].map(({ name }) => name),
   start: (context) => new Scheduler(context, ports),
 });
 
@@ -94,7 +95,7 @@ class Scheduler implements Reconciler {
     const freeing = placed.flatMap((id) => this.#world.get(placements, id)?.row ?? []).filter((row) => !isActive(row));
     for (const { node } of freeing) this.#candidates.prefer(node);
     if (freeing.length > 0 || stored.length > 0) this.#queue.capacityChanged();
-    const nodes = changed(agents).filter((name) => this.#candidates.refresh(name));
+    const nodes = [...changed(agents), ...changed(fences)].filter((name) => this.#candidates.refresh(name));
     for (const node of nodes) this.#markOn(node);
     if (nodes.length > 0 || changed(tenants).length > 0) this.#nodesChanged();
   }

@@ -2,6 +2,8 @@
 import type { Registry } from "@aether/core/kernel/registry";
 import { workloadController, type AuctionPorts } from "../auctions/controller.ts";
 import { backupControllers, type BackupPort } from "../backup/passes.ts";
+import { fenceController } from "../fencing/controller.ts";
+import type { OpenSwitch } from "../fencing/power-switch.ts";
 import { instanceController, type CloudPort } from "../fleet/controller.ts";
 import type { Gateway } from "../gateway/gateway.ts";
 import { fromPure, type NodeController } from "../runner/controller.ts";
@@ -18,6 +20,7 @@ export interface ControllerPorts
   readonly registry: Registry;
   readonly gateway: Gateway;
   readonly cloud: CloudPort;
+  readonly openSwitch: OpenSwitch;
   readonly backups: BackupPort;
   /** Judges the silence of agents (sessions/liveness.ts). */
   readonly liveness: NodeController;
@@ -35,6 +38,7 @@ export function startControllers(ports: ControllerPorts): Runner {
     p.liveness,
     ...(p.artifacts ?? []),
     workloadController(p),
+    fenceController(p),
     ...p.registry.nouns.flatMap(({ controller }) => (controller === undefined ? [] : [fromPure(controller)])),
   ];
   return new Runner(controllers, p);

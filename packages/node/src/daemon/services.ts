@@ -279,6 +279,7 @@ function controllersOf(
   const { configuration, settings, dialAt } = d;
   const { cluster, node } = d.configuration;
   return startControllers({
+    openSwitch: (_node, { type }) => Promise.reject(new Error(`there is no driver for ${type}`)),
     ...ports,
     registry,
     cluster,

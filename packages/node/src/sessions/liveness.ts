@@ -2,6 +2,7 @@
 import { beatMs, confirmMs, leaseWaitMs, lostMs, relayMs, suspectedMs } from "@aether/core/agent-protocol/times";
 import { CompleteHandover, contactsMax, RecordAgentContact } from "@aether/core/agent/commands";
 import { agents, isJudged, type AgentRow } from "@aether/core/agent/state";
+import { isFencedOff } from "@aether/core/fence/state";
 import type { Command } from "@aether/core/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
 import type { Contact } from "@aether/core/node/transitions";
@@ -105,7 +106,7 @@ class Term {
       this.#heard.set(name, { at: now, relay });
       const isLost = contact === "lost" || this.#losing.has(name);
       if (isLost || contact !== "reachable") this.#returned.add(name);
-      return isLost;
+      return isLost || isFencedOff(this.#context.world, name);
     });
     if (this.#returned.size > 0) this.#context.wake();
     return { index: this.#p.store.applied, withheld };

@@ -39,6 +39,7 @@ export function startControllers(parts: StartParts, running: Running): void {
   const liveness = new Liveness({ store, gateway: running.gateway, timers: clock });
   cluster.onRuns(parts, running, liveness);
   node.build.startControllers({
+    openSwitch: () => Promise.reject(new Error("no switch answers")),
     ...options,
     liveness,
     askAgents: (question) => cluster.askAgents(parts, question),

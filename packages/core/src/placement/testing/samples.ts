@@ -38,5 +38,6 @@ export const samples = [
   events.PlacementMoveRequested.of(id, {}),
   events.PlacementRetired.of(id, {}),
   events.PlacementAbandoned.of(id, {}),
+  events.PlacementFenced.of(id, {}),
   events.PlacementForgotten.of(id, {}),
 ];

@@ -7,6 +7,9 @@ const pool = {
   weights: { cpu: 40, memory: 40, disk: 20 },
   preemption: true,
   biddersMax: 256,
+  fenceAfterMs: 5_000,
+  fenceGuardNodes: 3,
+  fenceGuardPercent: 30,
 };
 
 export const samples = [PoolSet.of("fast", { pool }), PoolRemoved.of("fast", {})];

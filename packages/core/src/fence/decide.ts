@@ -1,0 +1,66 @@
+/** Asking for a fence, confirming it and cancelling it. */
+import { agents } from "../agent/state.ts";
+import { noSuchNode } from "../fencing/decide.ts";
+import { isNode } from "../fencing/state.ts";
+import { reject } from "../kernel/command.ts";
+import type { World } from "../kernel/world.ts";
+import { PlacementAbandoned } from "../placement/events.ts";
+import { placements } from "../placement/state.ts";
+import { CancelFence, ConfirmFence, RequestFence, RequestHealingFence } from "./commands.ts";
+import { FenceCancelled, FenceProven, FenceRequested, type Cause } from "./events.ts";
+import { Guards } from "./guards.ts";
+import { contactOf, incarnationOf } from "./review.ts";
+import { fences } from "./state.ts";
+import { pendingStates, type FenceState } from "./transitions.ts";
+
+export const fenceRules = [
+  RequestFence.decidedBy((world, { id, because }, { at }) => {
+    if (!isNode(world, id)) return noSuchNode(id);
+    const row = world.get(fences, id)?.row;
+    if (row?.state === "proven" || (row?.state === "acting" && row.cause === "operator")) return { events: [] };
+    const held = new Guards(world).holdOf(id, "operator");
+    if (held === null) return { events: [requested(world, id, "operator", because, at)] };
+    const hint = held.hold === "lock" ? `unlock it first: aether fence unlock ${id}` : "bring the other members back first";
+    return reject("conflict", `node ${id} cannot be fenced: ${held.evidence}`, hint);
+  }),
+  RequestHealingFence.decidedBy((world, { id, because }, { at }) => ({
+    events:
+      contactOf(world, id) === "lost" && stateOf(world, id) === "closed" ? [requested(world, id, "healing", because, at)] : [],
+  })),
+  ConfirmFence.decidedBy((world, { id, because }, { at }) => {
+    const [state, contact, incarnation] = [stateOf(world, id), contactOf(world, id), incarnationOf(world, id)];
+    const leaseRuns = reject("not_ready", `the lease of node ${id} may not have run out yet`, "try again in half a minute");
+    const ofEarlierBoxes = world.by(placements, "node", id).filter(({ row }) => row.incarnation !== incarnation);
+    if (ofEarlierBoxes.length > 0)
+      return (world.get(agents, id)?.row.handover ?? null) === null
+        ? { events: ofEarlierBoxes.map((each) => PlacementAbandoned.of(each.id, { because })) }
+        : leaseRuns;
+    if (!isNode(world, id)) return noSuchNode(id);
+    if (state === "proven") return { events: [] };
+    if (contact === "reachable")
+      return reject(
+        "conflict",
+        `node ${id} still speaks, so it is not off`,
+        "if it went off just now, try again in half a minute",
+      );
+    if (contact !== "lost") return leaseRuns;
+    const proven = FenceProven.of(id, { by: "operator", evidence: because });
+    return { events: state === "closed" ? [requested(world, id, "operator", because, at), proven] : [proven] };
+  }),
+  CancelFence.decidedBy((world, { id, because }) => {
+    const state = stateOf(world, id);
+    if (state === "closed") return reject("not_found", `node ${id} has no open fence`, "aether fence list shows the fences");
+    if (state === "proven")
+      return reject(
+        "illegal_transition",
+        `the fence of ${id} is proven`,
+        `it closes when the node is back: aether node power ${id} on`,
+      );
+    return { events: pendingStates.includes(state) ? [FenceCancelled.of(id, { because })] : [] };
+  }),
+];
+
+const stateOf = (world: World, node: string): FenceState => world.get(fences, node)?.row.state ?? "closed";
+
+const requested = (world: World, node: string, cause: Cause, because: string, at: number) =>
+  FenceRequested.of(node, { cause, because, incarnation: incarnationOf(world, node), notBefore: at });

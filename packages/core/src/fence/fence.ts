@@ -1,0 +1,8 @@
+/** The noun `fence`; ids are the names of nodes (docs/internals/fences.md). */
+import { defineNoun } from "../kernel/noun.ts";
+import { fenceRules } from "./decide.ts";
+import { fenceEvents } from "./events.ts";
+import { evolveFence, fences } from "./state.ts";
+import { stepRules } from "./steps.ts";
+
+export const fence = defineNoun({ ...fences, events: fenceEvents, commands: [...fenceRules, ...stepRules], evolve: evolveFence });

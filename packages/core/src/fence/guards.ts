@@ -1,0 +1,71 @@
+/** What keeps a node from being switched off. */
+import { agents, type AgentRow } from "../agent/state.ts";
+import { isDrained } from "../agent/transitions.ts";
+import { fencings } from "../fencing/state.ts";
+import type { Stored, World } from "../kernel/world.ts";
+import { mayVote } from "../node/quorum.ts";
+import { joinedMembers, members } from "../node/state.ts";
+import { placements } from "../placement/state.ts";
+import { poolAmong, poolOf, rulesOf, selectingPools } from "../pool/state.ts";
+import type { Cause } from "./events.ts";
+import { isFencedOff, isProven, type FenceRow } from "./state.ts";
+
+type Held = FenceRow["hold"];
+
+/** For one state of the world: it counts the pools at most once. */
+export class Guards {
+  readonly #world: World;
+  #silent: ReadonlyMap<string, number> | undefined;
+  #all: ReadonlyMap<string, number> | undefined;
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  holdOf(node: string, cause: Cause): Held {
+    const lock = this.#world.get(fencings, node)?.row.lock ?? null;
+    if (lock !== null) return { hold: "lock", evidence: `${lock.by} has locked it: ${lock.because}`.slice(0, 500) };
+    return this.#quorum(node) ?? (cause === "operator" ? null : this.#needsOperator(node));
+  }
+
+  #quorum(node: string): Held {
+    if (this.#world.get(members, node) === undefined) return null;
+    const voters = joinedMembers(this.#world).filter(mayVote);
+    const left = voters.filter(
+      ({ name, duty, contact }) =>
+        name !== node && duty !== "joining" && contact === "reachable" && !isFencedOff(this.#world, name),
+    );
+    if (2 * left.length > voters.length) return null;
+    return { hold: "quorum", evidence: `without it ${left.length} of ${voters.length} members are left, which is no quorum` };
+  }
+
+  #needsOperator(node: string): Held {
+    const agent = this.#world.get(agents, node)?.row;
+    if (agent === undefined) return null;
+    if (isDrained(agent.duty)) return { hold: "maintenance", evidence: "it is being drained for maintenance" };
+    const [staying] = this.#world.by(placements, "staying", node);
+    if (staying !== undefined) return { hold: "stay", evidence: `it runs ${staying.row.workload}, which stays there` };
+    return this.#pool(poolOf(this.#world, agent.profile));
+  }
+
+  #pool(pool: string): Held {
+    const { fenceGuardNodes, fenceGuardPercent } = rulesOf(this.#world, pool);
+    this.#silent ??= this.#count(["suspected", "lost"].flatMap((contact) => this.#world.by(agents, "contact", contact)));
+    const silent = this.#silent.get(pool) ?? 0;
+    if (silent < fenceGuardNodes) return null;
+    this.#all ??= this.#count(this.#world.by(agents, "standing", "active"));
+    const all = this.#all.get(pool) ?? 0;
+    if (100 * silent <= fenceGuardPercent * all) return null;
+    return { hold: "pool", evidence: `${silent} of ${all} nodes of pool ${pool} are silent, so the fault may be the network's` };
+  }
+
+  #count(nodes: readonly Stored<AgentRow>[]): ReadonlyMap<string, number> {
+    const [selecting, counts] = [selectingPools(this.#world), new Map<string, number>()];
+    for (const { id, row } of nodes) {
+      if (row.duty !== "on-duty" || isProven(this.#world, id, row.incarnation)) continue;
+      const pool = poolAmong(selecting, row.profile);
+      counts.set(pool, (counts.get(pool) ?? 0) + 1);
+    }
+    return counts;
+  }
+}

@@ -1,0 +1,71 @@
+/** The steps of a fence that follow from the rows alone. */
+import { agents, isJudged, standingOf } from "../agent/state.ts";
+import { isNode, levelsOf } from "../fencing/state.ts";
+import type { World } from "../kernel/world.ts";
+import { members } from "../node/state.ts";
+import { boxKey, placements } from "../placement/state.ts";
+import { poolOf, rulesOf } from "../pool/state.ts";
+import { FenceClosed, FenceForgotten, FenceHeld, FenceRequested, FenceResumed, type Closure, type FenceEvent } from "./events.ts";
+import type { Guards } from "./guards.ts";
+import { fences, type FenceRow } from "./state.ts";
+import { stragglersMs } from "./times.ts";
+import { pendingStates } from "./transitions.ts";
+
+/** The next one, or null. */
+export function review(world: World, guards: Guards, node: string, now: number): FenceEvent | null {
+  const row = world.get(fences, node)?.row;
+  if (row !== undefined && !isNode(world, node)) return FenceForgotten.of(node, {});
+  if (row === undefined || row.state === "closed") return request(world, node, now);
+  // The power may be cut already.
+  if (row.trying?.ordered === true && row.incarnation === incarnationOf(world, node)) return null;
+  return interruption(world, guards, node, row, now);
+}
+
+/** What must happen in place of the fence's next act. */
+export function interruption(world: World, guards: Guards, node: string, row: FenceRow, now: number): FenceEvent | null {
+  const why = closureOf(world, node, row);
+  if (why !== null) return FenceClosed.of(node, { why });
+  if (!pendingStates.includes(row.state)) return null;
+  const held = guards.holdOf(node, row.cause);
+  if (held?.hold === row.hold?.hold) return null;
+  if (held !== null) return FenceHeld.of(node, held);
+  return FenceResumed.of(node, { notBefore: Math.max(row.notBefore, now + (row.hold?.hold === "pool" ? stragglersMs : 0)) });
+}
+
+/** When its next level starts; Infinity while it waits for something else. */
+export function startOf(world: World, node: string, row: FenceRow): number {
+  if (!pendingStates.includes(row.state) || row.hold !== null) return Infinity;
+  return row.state === "unproven" && levelsOf(world, node).length === 0 ? Infinity : row.notBefore;
+}
+
+export const incarnationOf = (world: World, node: string): number | null => world.get(agents, node)?.row.incarnation ?? null;
+
+/** Its agent's; a member's own only if it has none. */
+export function contactOf(world: World, node: string) {
+  const agent = world.get(agents, node)?.row;
+  return agent !== undefined && isJudged(agent) ? agent.contact : (world.get(members, node)?.row.contact ?? "unknown");
+}
+
+function request(world: World, node: string, now: number): FenceEvent | null {
+  const agent = world.get(agents, node)?.row;
+  if ((agent?.contact !== "suspected" && agent?.contact !== "lost") || !needsProof(world, node)) return null;
+  const notBefore = now + rulesOf(world, poolOf(world, agent.profile)).fenceAfterMs;
+  return FenceRequested.of(node, { cause: "silence", because: "it is silent", incarnation: agent.incarnation, notBefore });
+}
+
+/** A box that the cluster has given up is switched off only for singletons. */
+function needsProof(world: World, node: string): boolean {
+  const agent = world.get(agents, node)?.row;
+  if (agent === undefined || !isJudged(agent)) return false;
+  return world.countBy(placements, standingOf(agent) === "active" ? "movable" : "singleton", boxKey(node, agent.incarnation)) > 0;
+}
+
+function closureOf(world: World, node: string, { state, cause, incarnation }: FenceRow): typeof Closure.Type | null {
+  if (state === "proven" && incarnation !== null && world.countBy(placements, "movable", boxKey(node, incarnation)) > 0)
+    return null;
+  if (incarnation !== incarnationOf(world, node)) return "replaced";
+  const isPending = pendingStates.includes(state);
+  if (isPending && cause === "operator") return null;
+  if (contactOf(world, node) === "reachable") return "returned";
+  return isPending && cause === "silence" && !needsProof(world, node) ? "unneeded" : null;
+}

@@ -1,0 +1,26 @@
+/** The legal steps of a fence. A node without a row counts as `closed`. */
+import type { FenceEvent } from "./events.ts";
+
+export const fenceStates = ["requested", "acting", "proven", "unproven", "cancelled", "closed"] as const;
+export type FenceState = (typeof fenceStates)[number];
+
+/** A proof is sought. */
+export const pendingStates: readonly FenceState[] = ["requested", "acting", "unproven"];
+const inLevel = { from: ["acting"], to: "acting" } as const;
+
+export const fenceTransitions: Readonly<
+  Record<FenceEvent["type"], { readonly from: readonly FenceState[]; readonly to: FenceState }>
+> = {
+  FenceRequested: { from: [...pendingStates, "cancelled", "closed"], to: "requested" },
+  FenceHeld: { from: pendingStates, to: "requested" },
+  FenceResumed: { from: ["requested"], to: "requested" },
+  FenceLevelStarted: { from: pendingStates, to: "acting" },
+  FencePowerOffOrdered: inLevel,
+  FenceReadOff: inLevel,
+  FenceLevelFailed: inLevel,
+  FenceUnproven: { from: pendingStates, to: "unproven" },
+  FenceProven: { from: [...pendingStates, "cancelled"], to: "proven" },
+  FenceCancelled: { from: pendingStates, to: "cancelled" },
+  FenceClosed: { from: [...pendingStates, "proven", "cancelled"], to: "closed" },
+  FenceForgotten: { from: fenceStates, to: "closed" },
+};

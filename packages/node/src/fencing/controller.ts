@@ -1,0 +1,108 @@
+/** The leader's controller of fences: reviews the nodes that a change concerns, and runs the levels that are due. */
+import { beatMs, suspectedMs } from "@aether/core/agent-protocol/times";
+import { agents } from "@aether/core/agent/state";
+import { reviewedMax, ReviewFences, StartFenceLevel } from "@aether/core/fence/commands";
+import { Guards } from "@aether/core/fence/guards";
+import { review, startOf } from "@aether/core/fence/review";
+import { fences } from "@aether/core/fence/state";
+import type { Step } from "@aether/core/fence/steps";
+import { fenceStates } from "@aether/core/fence/transitions";
+import { fencings } from "@aether/core/fencing/state";
+import type { Command } from "@aether/core/kernel/command";
+import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
+import { members } from "@aether/core/node/state";
+import { placements } from "@aether/core/placement/state";
+import { pools } from "@aether/core/pool/state";
+import type { ControllerContext, NodeController, Reconciler } from "../runner/controller.ts";
+import { LevelRun, type FencePorts } from "./level-run.ts";
+
+/** Switches in use at a time. */
+const switchesMax = 64;
+const newLeaderMs = suspectedMs + beatMs;
+/** A guard depends on other nodes, so any change concerns all open fences. Many of them are reviewed less often. */
+const pauseMsPerFence = 2;
+
+export const fenceController = (ports: FencePorts): NodeController => ({
+  name: "fences",
+  watches: [fences, fencings, agents, members, placements, pools].map(({ name }) => name),
+  gapMs: 100,
+  start: (context) => new Fencer(context, ports),
+});
+
+interface Running {
+  readonly abort: AbortController;
+  step?: Step | undefined;
+  done?: Promise<void>;
+}
+
+class Fencer implements Reconciler {
+  readonly #context: ControllerContext;
+  readonly #p: FencePorts;
+  readonly #startsAt: number;
+  readonly #running = new Map<string, Running>();
+  #allAt = -Infinity;
+
+  constructor(context: ControllerContext, ports: FencePorts) {
+    [this.#context, this.#p, this.#startsAt] = [context, ports, ports.timers.now() + newLeaderMs];
+  }
+
+  reconcile(wakeup: Wakeup, now: number): readonly Command[] {
+    const { world } = this.#context;
+    const [guards, behind] = [new Guards(world), new Array<string>()];
+    for (const node of this.#concerned(wakeup)) {
+      if (review(world, guards, node, now) === null) this.#act(node, now);
+      else behind.push(node);
+    }
+    return behind.flatMap((node, at) =>
+      at % reviewedMax === 0 ? ReviewFences.of(node, { names: behind.slice(at, at + reviewedMax) }) : [],
+    );
+  }
+
+  async stop(): Promise<void> {
+    const running = [...this.#running.values()];
+    for (const { abort } of running) abort.abort();
+    for (const { done } of running) await done;
+  }
+
+  #concerned(wakeup: Wakeup): readonly string[] {
+    const { world, wakeIn } = this.#context;
+    const nodes = new Set([fences, fencings, agents, members].flatMap(({ name }) => changedIds(wakeup, name)));
+    if (wakeup.sweep)
+      for (const { id } of [
+        ...world.all(fences),
+        ...["suspected", "lost"].flatMap((contact) => world.by(agents, "silent", contact)),
+      ])
+        nodes.add(id);
+    const time = this.#p.timers.now();
+    if (time < this.#allAt) wakeIn(this.#allAt - time);
+    else {
+      const open = fenceStates.flatMap((state) => (state === "closed" ? [] : world.by(fences, "state", state)));
+      for (const { id } of open) nodes.add(id);
+      this.#allAt = time + open.length * pauseMsPerFence;
+    }
+    return [...nodes].toSorted();
+  }
+
+  #act(node: string, now: number): void {
+    const { world, wakeIn } = this.#context;
+    const [row, running] = [world.get(fences, node)?.row, this.#running.get(node)];
+    if (running?.step !== undefined && (row?.step !== running.step.step || row.trying === null)) running.abort.abort();
+    if (running !== undefined || row === undefined) return;
+    const isUrgent = row.cause === "operator" || row.state === "acting";
+    const waitMs = Math.max(startOf(world, node, row) - now, isUrgent ? 0 : this.#startsAt - this.#p.timers.now());
+    if (waitMs > 0) return wakeIn(waitMs);
+    if ([...this.#running.values()].filter(({ step }) => step === undefined || "power" in step).length >= switchesMax) return;
+    const started: Running = { abort: new AbortController() };
+    this.#running.set(node, started);
+    started.done = this.#run(node, started);
+  }
+
+  async #run(node: string, running: Running): Promise<void> {
+    const { submit, wake } = this.#context;
+    const answer = await submit(StartFenceLevel.of(node, {}));
+    running.step = answer.ok ? ((answer.answer ?? undefined) as Step | undefined) : undefined;
+    if (running.step !== undefined) await new LevelRun({ ...this.#p, submit }, node, running.step, running.abort.signal).run();
+    this.#running.delete(node);
+    wake();
+  }
+}

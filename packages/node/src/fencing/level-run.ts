@@ -1,0 +1,110 @@
+/** Carries out one level of a fence, and submits its evidence. */
+import { FailFenceLevel, OrderFencePowerOff, RecordFenceOff, RecordLeaseExpiry } from "@aether/core/fence/commands";
+import type { Step } from "@aether/core/fence/steps";
+import { readingsApartMs } from "@aether/core/fence/times";
+import type { Command } from "@aether/core/kernel/command";
+import type { Clock } from "@aether/raft/types";
+import type { Gateway } from "../gateway/gateway.ts";
+import type { ControllerContext } from "../runner/controller.ts";
+import type { OpenSwitch, PowerReading, PowerSwitch } from "./power-switch.ts";
+
+export interface FencePorts {
+  readonly timers: Clock;
+  readonly gateway: Pick<Gateway, "barrier">;
+  readonly openSwitch: OpenSwitch;
+}
+
+const [pollMs, barrierMs] = [1_000, 2_000];
+/** How long a switch may stay on after the order, how long it may be changing, and how long a node that is off may seem to speak. */
+const [obeyMs, changingMs, silenceMs] = [20_000, 180_000, 45_000];
+
+/** The fence or the leadership has moved on. */
+class Overtaken extends Error {}
+
+export class LevelRun {
+  readonly #p: FencePorts & Pick<ControllerContext, "submit">;
+  readonly #node: string;
+  readonly #step: Step;
+  readonly #signal: AbortSignal;
+
+  constructor(p: FencePorts & Pick<ControllerContext, "submit">, node: string, step: Step, signal: AbortSignal) {
+    [this.#p, this.#node, this.#step, this.#signal] = [p, node, step, signal];
+  }
+
+  /** Never fails. */
+  async run(): Promise<void> {
+    let power: PowerSwitch | undefined;
+    try {
+      if ("waitMs" in this.#step) return await this.#waitOutLease(this.#step.waitMs);
+      power = await this.#p.openSwitch(this.#node, this.#step.power, this.#signal);
+      await this.#prove(power, await this.#switchOff(power));
+    } catch (error) {
+      if (error instanceof Overtaken || this.#signal.aborted) return;
+      const evidence = error instanceof Error ? error.message : String(error);
+      await this.#p.submit(FailFenceLevel.of(this.#node, { step: this.#step.step, evidence }));
+    } finally {
+      await power?.close();
+    }
+  }
+
+  /** The level's start is applied, so this leader renews no lease any more, and no earlier one can. */
+  async #waitOutLease(waitMs: number): Promise<void> {
+    const since = this.#p.timers.now();
+    await this.#sleep(waitMs);
+    await this.#submit(
+      RecordLeaseExpiry.of(this.#node, { step: this.#step.step, waitedMs: Math.round(this.#p.timers.now() - since) }),
+    );
+  }
+
+  async #switchOff(power: PowerSwitch): Promise<PowerReading> {
+    const before = await power.read();
+    if (before.power === "off") return before;
+    const isOrdered = await this.#submit(OrderFencePowerOff.of(this.#node, { step: this.#step.step, evidence: before.evidence }));
+    if (!isOrdered || typeof (await this.#p.gateway.barrier(barrierMs)) !== "number" || this.#signal.aborted)
+      throw new Overtaken();
+    await power.set("off");
+    for (const orderedAt = this.#p.timers.now(); ; await this.#sleep(pollMs)) {
+      const reading = await power.read();
+      if (reading.power === "off") return reading;
+      const limitMs = reading.power === "changing" ? changingMs : obeyMs;
+      if (this.#p.timers.now() - orderedAt >= limitMs)
+        throw new Error(`it is not off ${limitMs / 1_000} s after the order was accepted: ${reading.evidence}`);
+    }
+  }
+
+  async #prove(power: PowerSwitch, first: PowerReading): Promise<void> {
+    const record = ({ evidence }: PowerReading) =>
+      this.#submit(RecordFenceOff.of(this.#node, { step: this.#step.step, evidence }));
+    await record(first);
+    await this.#sleep(readingsApartMs);
+    for (const since = this.#p.timers.now(); ; await this.#sleep(pollMs)) {
+      const reading = await power.read();
+      if (reading.power !== "off") throw new Error(`it did not stay off: ${reading.evidence}`);
+      if (await record(reading)) return;
+      if (this.#p.timers.now() - since >= silenceMs)
+        throw new Error(`the node still speaks, so this switch is another machine's: ${reading.evidence}`);
+    }
+  }
+
+  async #submit(command: Command): Promise<boolean> {
+    const answer = await this.#p.submit(command);
+    if (!answer.ok) throw new Overtaken();
+    return answer.answer === true;
+  }
+
+  /** At least so long: timers can fire early. */
+  async #sleep(ms: number): Promise<void> {
+    const { timers } = this.#p;
+    for (const until = timers.now() + ms; timers.now() < until && !this.#signal.aborted;)
+      await new Promise<void>((resolve) => {
+        const wake = () => {
+          cancel();
+          this.#signal.removeEventListener("abort", wake);
+          resolve();
+        };
+        const cancel = timers.after(Math.ceil(until - timers.now()), wake);
+        this.#signal.addEventListener("abort", wake);
+      });
+    if (this.#signal.aborted) throw new Overtaken();
+  }
+}

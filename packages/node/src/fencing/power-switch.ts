@@ -1,0 +1,28 @@
+/** One interface for all that can cut a node's power. */
+import type { PowerLevel } from "@aether/core/fencing/levels";
+
+export interface PowerReading {
+  /** `off` only if nothing can run or resume there. A machine that is paused, or on its way down, is `changing` or `on`. */
+  readonly power: "on" | "off" | "changing" | "unknown";
+  /** Who was asked and what it said, for people. */
+  readonly evidence: string;
+}
+
+/**
+ * Calls come one at a time, and each ends within a limit of its own. A failure is an `Error` whose message goes into the log: it names the
+ * cause, and no secret.
+ */
+export interface PowerSwitch {
+  /** Asks anew each time. */
+  read(): Promise<PowerReading>;
+  /** Without asking the operating system. Resolves when the order is accepted, which proves nothing. */
+  set(action: "on" | "off" | "reset"): Promise<void>;
+  /** Gives sessions back, also after an abort. It never fails. */
+  close(): Promise<void>;
+}
+
+/** After `signal` has aborted, no order goes out. */
+export type OpenSwitch = (node: string, level: PowerLevel, signal: AbortSignal) => Promise<PowerSwitch>;
+
+/** Gives the value of a `${secrets:…}` reference on this member. */
+export type ResolveSecret = (reference: string) => Promise<string>;
