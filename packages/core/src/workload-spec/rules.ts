@@ -1,5 +1,6 @@
 /** The rules of a spec that span fields. The leader checks them, whatever client sent the spec. */
 import { parseSecretReference } from "../config/references.ts";
+import { needsLease } from "./lease.ts";
 import { needsOf, portKey } from "./needs.ts";
 import { nextDueTime } from "./schedule.ts";
 import { specBytesMax, type Template, type WorkloadSpec } from "./spec.ts";
@@ -172,8 +173,8 @@ function* healthFaults({ health, ports }: Template): Faults {
     yield fault(["health", "port"], "the check names no TCP port of the workload", hint);
 }
 
-function* timeFaults({ singleton, stop, restart }: Template): Faults {
-  if (singleton && stop.graceMs > singletonGraceMsMax) {
+function* timeFaults({ stop, restart, ...template }: Template): Faults {
+  if (needsLease(template) && stop.graceMs > singletonGraceMsMax) {
     const message = "a singleton must have stopped before its node's lease counts as over";
     yield fault(["stop", "graceMs"], message, `write a grace of at most ${singletonGraceMsMax / 1_000}s`);
   }

@@ -2,6 +2,7 @@
 import type { Assignment, PlacementView } from "@aether/core/placement/assignment";
 import { isFinal } from "@aether/core/placement/transitions";
 import type { VolumeOrder } from "@aether/core/volume/order";
+import { needsLease } from "@aether/core/workload-spec/lease";
 import type { Orders, Work } from "../ports.ts";
 import type { Task } from "../runtime/runtime.ts";
 import type { StoredWork, TaskRecord, WorkPorts } from "./ports.ts";
@@ -102,7 +103,9 @@ export class Supervisor implements Work {
     const { clock, store } = this.#p;
     this.#leaseUntil = Math.max(this.#leaseUntil, until);
     this.#cancelLeaseTimer?.();
-    const hasSingleton = [...this.#placements.values(), ...this.tasks].some((one) => "template" in one && one.template.singleton);
+    const hasSingleton = [...this.#placements.values(), ...this.tasks].some(
+      (one) => "template" in one && needsLease(one.template),
+    );
     if (!hasSingleton || this.#leaseUntil <= clock.now()) return;
     store.saveLease(this.#leaseUntil);
     this.#cancelLeaseTimer = clock.after(Math.ceil(this.#leaseUntil - clock.now()), () => this.#wakeAll());

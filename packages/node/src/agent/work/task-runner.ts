@@ -4,6 +4,7 @@ import { stopMs } from "@aether/core/agent-protocol/times";
 import type { Assignment } from "@aether/core/placement/assignment";
 import type { Exit, PlacementReport } from "@aether/core/placement/report";
 import { isFinal } from "@aether/core/placement/transitions";
+import { needsLease } from "@aether/core/workload-spec/lease";
 import type { Observation, Task } from "../runtime/runtime.ts";
 import { watchHealth } from "./health.ts";
 import type { StopCause, TaskRecord, WorkPorts } from "./ports.ts";
@@ -291,6 +292,6 @@ export class TaskRunner {
   }
 
   #lacksLease({ template }: Task): boolean {
-    return template.singleton && this.#node.leaseUntil() <= this.#p.clock.now();
+    return needsLease(template) && this.#node.leaseUntil() <= this.#p.clock.now();
   }
 }
