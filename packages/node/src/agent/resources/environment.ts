@@ -14,6 +14,7 @@ export function ownVariables(task: Task, node: string): Inputs["environment"] {
   return {
     AETHER_WORKLOAD: workload,
     AETHER_INSTANCE: `${workload}.${slot}`,
+    AETHER_EPOCH: `${task.generation}.${task.index}`,
     AETHER_NODE: node,
     AETHER_HOST: host,
     ...(dueAt === null ? {} : { AETHER_DUE_AT: new Date(dueAt).toISOString() }),
