@@ -83,7 +83,7 @@ export const agents: Table<AgentRow, "standing" | "contact" | "silent" | "genera
     bay: ({ profile: { labels } }) => (labels["chassis"] === undefined ? [] : [`${labels["chassis"]}/${Number(labels["slot"])}`]),
     has: (row) => [
       ...(row.evacuating ? ["evacuation"] : []),
-      ...(!isGone(row) && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),
+      ...(!row.vacated && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),
     ],
   },
   due: dueOf,

@@ -47,7 +47,7 @@ it("nor is a member shut down whose agent has a volume", async () => {
   expect(() => m.must("ShutDownNode", "n1")).toThrow("only n1 has the data");
 });
 
-it("a singleton waits for its stray on a node that was thrown out, until that node's lease is over", async () => {
+it("a singleton waits for its stray on a node that was thrown out, until that node is fenced", async () => {
   const m = new Market("a1", "a2");
   m.reportAgent("a1", { running: 1, strays: ["placement/db.0.12345678"] });
   await m.run("db", {}, { singleton: true });
@@ -55,8 +55,9 @@ it("a singleton waits for its stray on a node that was thrown out, until that no
   await m.pass(10_000);
   m.must("ExpireAgent", "a1", {}, memberOf("n1"));
   await m.pass();
-  expect(m.where("db")).toEqual([]);
   await m.contact("a1", "lost");
+  expect(m.where("db")).toEqual([]);
+  await m.order("ConfirmFence", "a1", { because: "unplugged" });
   expect(m.where("db")).toEqual(["a2 running"]);
 });
 

@@ -1,3 +1,4 @@
+import { AgentHandedOver } from "@aether/core/agent/events";
 import { agents } from "@aether/core/agent/state";
 import { GenerationBegun, GenerationSettled } from "@aether/core/generation/events";
 import { placements } from "@aether/core/placement/state";
@@ -45,7 +46,7 @@ describe("when a node is lost", () => {
     expect([m.won.length, m.show("web").state, m.world.count("auction")]).toEqual([1, "running", 0]);
   });
 
-  it("a singleton waits, also through a stop and a new spec, until an operator gives the node up", async () => {
+  it("a singleton waits, also through a stop and a new spec, until an operator states that the node is off", async () => {
     await m.run("db", {}, { singleton: true });
     m.join("a2");
     await m.contact("a1", "lost");
@@ -53,7 +54,9 @@ describe("when a node is lost", () => {
     await m.run("db");
     expect(m.why("db")).toEqual([expect.stringContaining("db.0 may still run on a1")]);
     await m.order("ShutDownAgent", "a1", { force: true, reason: "burnt" });
-    expect(m.show("db")).toMatchObject({ state: "running", node: "a2", earlier: [{ state: "abandoned" }] });
+    expect(m.show("db").state).toBe("waiting");
+    await m.order("ConfirmFence", "a1", { because: "burnt" });
+    expect(m.show("db")).toMatchObject({ state: "running", node: "a2", earlier: [{ state: "fenced" }] });
   });
 
   it("another box of its name gets none of its placements", async () => {
@@ -62,6 +65,12 @@ describe("when a node is lost", () => {
     m.join("a1");
     await m.pass();
     expect([views(), m.show("db").state]).toEqual([[undefined], "waiting"]);
+    expect(() => m.must("ConfirmFence", "a1", { because: "scrapped" })).toThrow("may not have run out");
+    m.apply([AgentHandedOver.of("a1", {})]);
+    await m.pass();
+    expect(m.show("db").state).toBe("waiting");
+    await m.order("ConfirmFence", "a1", { because: "scrapped" });
+    expect(m.where("db")).toEqual(["a1 running"]);
   });
 });
 

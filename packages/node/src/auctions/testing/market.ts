@@ -57,12 +57,12 @@ export class Market {
   /** What nodes report of a placement that is ordered to stop. */
   stopsTo: "stopping" | "stopped" = "stopped";
   readonly #boxes = new Map<string, Box>();
-  readonly #logged: string[] = [];
+  readonly logged: string[] = [];
 
   constructor(...nodes: string[]) {
     const { store, clock } = this;
     const log = makeLog(
-      (line) => this.#logged.push(line),
+      (line) => this.logged.push(line),
       () => new Date(0),
     );
     const controller = workloadController({ timers: clock, askAgents: (question) => this.#ask(question) });
@@ -126,7 +126,7 @@ export class Market {
   async pass(ms = 1_000): Promise<void> {
     for (const { id } of this.world.all(placements)) this.clock.after(10, () => this.#obey(id));
     await this.clock.advance(ms);
-    if (this.#logged.length > 0) throw new Error(this.#logged.join("\n"));
+    if (this.logged.length > 0) throw new Error(this.logged.join("\n"));
   }
 
   show(name: string): WorkloadShown {

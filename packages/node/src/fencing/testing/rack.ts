@@ -1,0 +1,68 @@
+/** The market of auctions with the controller of fences, and a switch for each node. */
+import { fences } from "@aether/core/fence/state";
+import { Market } from "../../auctions/testing/market.ts";
+import { makeLog } from "../../process/log.ts";
+import { Runner } from "../../runner/runner.ts";
+import { fenceController } from "../controller.ts";
+import type { PowerSwitch } from "../power-switch.ts";
+
+export const bmc = { type: "redfish", url: "https://bmc.example.org", user: "aether", password: "${secrets:bmc}" } as const;
+
+export class Rack extends Market {
+  readonly off = new Set<string>();
+  readonly orders: string[] = [];
+  /** Laid over every switch. */
+  faults: Partial<PowerSwitch> = {};
+  openSwitches = 0;
+  #fencer = this.#lead();
+
+  /** The singleton `db` runs on a1. All nodes have a BMC. */
+  static async withDatabase(nodes = 2): Promise<Rack> {
+    const rack = new Rack("a1");
+    await rack.run("db", {}, { singleton: true });
+    for (let n = 2; n <= nodes; n++) rack.join(`a${n}`);
+    for (let n = 1; n <= nodes; n++) rack.must("SetFenceLevels", `a${n}`, { levels: [bmc] });
+    await rack.pass(20_000);
+    return rack;
+  }
+
+  fence(node = "a1") {
+    return this.world.get(fences, node)?.row;
+  }
+
+  get steps(): readonly string[] {
+    return this.entries.flat().flatMap(({ type }) => (type.startsWith("Fence") ? type.slice("Fence".length) : []));
+  }
+
+  changeLeader(): void {
+    void this.#fencer.stop();
+    this.#fencer = this.#lead();
+  }
+
+  #lead(): Runner {
+    const { store, clock } = this;
+    const controller = fenceController({
+      timers: clock,
+      gateway: { barrier: () => Promise.resolve(this.world.index) },
+      openSwitch: (node) => Promise.resolve({ ...this.#switchOf(node), ...this.faults }),
+    });
+    const log = makeLog(
+      (line) => this.logged.push(line),
+      () => new Date(0),
+    );
+    return new Runner([controller], { node: "n1", store, timers: clock, clock, log });
+  }
+
+  #switchOf(node: string): PowerSwitch {
+    this.openSwitches += 1;
+    return {
+      read: () => Promise.resolve(this.off.has(node) ? { power: "off", evidence: "Off" } : { power: "on", evidence: "On" }),
+      set: (action) => {
+        this.orders.push(`${node} ${action}`);
+        this.off.add(node);
+        return Promise.resolve();
+      },
+      close: () => Promise.resolve(void (this.openSwitches -= 1)),
+    };
+  }
+}
