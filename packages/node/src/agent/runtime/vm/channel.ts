@@ -3,12 +3,14 @@ import { connect, type Socket } from "node:net";
 
 /** A guest is not trusted to end its lines. */
 const lineBytesMax = 64 * 1024;
+const drainMs = { quiet: 250, max: 10_000 };
 
 /** A Unix socket to an engine or its guest, read up to markers. It closes when `signal` aborts. */
 export class Channel {
   readonly socket: Socket;
   readonly #chunks: AsyncIterator<Buffer>;
   #unread: Buffer = Buffer.alloc(0);
+  #isDraining = false;
 
   static async open(path: string, signal: AbortSignal): Promise<Channel> {
     // Errors reach the reader through the iterator.
@@ -33,9 +35,26 @@ export class Channel {
       if (end > 0) yield bytes.subarray(0, end);
       if (found !== -1) return;
       const next = await this.#chunks.next();
-      if (next.done === true) throw new Error("the machine closed the connection");
+      if (next.done === true || this.#isDraining) throw new Error("the machine closed the connection");
       this.#unread = Buffer.concat([this.#unread, next.value]);
     }
+  }
+
+  /**
+   * Discards what arrives, and resolves when nothing more does. QEMU loses one of a port's 128 buffers for good each time that the port is
+   * closed with output waiting.
+   */
+  async drain(): Promise<void> {
+    [this.#isDraining, this.#unread] = [true, Buffer.alloc(0)];
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const [quiet, limit] = [setTimeout(resolve, drainMs.quiet), setTimeout(resolve, drainMs.max)];
+    const discard = (): void => {
+      while (this.socket.read() !== null) quiet.refresh();
+    };
+    this.socket.on("readable", discard);
+    discard();
+    await promise;
+    [quiet, limit].forEach(clearTimeout);
   }
 
   async skipPast(marker: string): Promise<void> {

@@ -39,7 +39,7 @@ export async function guestExec(openShell: OpenShell, inputs: Inputs, request: E
 const controlScript = `mkdir -m 700 $d && mkfifo $d/in $d/err || exit
 printf $marker
 cat $d/err &
-while read -r size; do echo "$size" >$d/size; read -r tty <$d/tty && stty -F $tty $size; done
+while read -r size && [ "$size" != kill ]; do echo "$size" >$d/size; read -r tty <$d/tty && stty -F $tty $size; done
 read -r pid <$d/pid && kill -9 -$pid
 rm -rf $d
 kill -9 -$$`;
@@ -73,8 +73,14 @@ function executionOf(data: Channel, control: Channel, marker: string, session: A
     const code = await data.line();
     return /^\d{1,3}$/.test(code) ? Number(code) : killedCode;
   });
-  const killed = new Promise<number>((resolve) => session.signal.addEventListener("abort", () => resolve(killedCode)));
-  const exited = Promise.race([finished.catch(() => killedCode), killed]).finally(() => {
+  const { promise: killed, resolve: kill } = Promise.withResolvers<void>();
+  const killCommand = async (): Promise<number> => {
+    control.socket.write("kill\n");
+    await Promise.all([data.drain(), control.drain()]);
+    return killedCode;
+  };
+  const ended = Promise.race([finished, killed]).then((code) => code ?? killCommand(), killCommand);
+  const exited = ended.finally(() => {
     session.abort();
     for (const output of [stdout, stderr]) output.end();
   });
@@ -96,6 +102,6 @@ function executionOf(data: Channel, control: Channel, marker: string, session: A
     stderr,
     exited,
     resize: (size) => void control.socket.write(`${sizeWords(size)}\n`),
-    kill: () => session.abort(),
+    kill: () => kill(),
   };
 }

@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,6 +11,7 @@ import { dataDirOf, noInputs } from "../testing/task.ts";
 import { macAddress } from "./hardware.ts";
 import { runsGuest } from "./kvm.ts";
 import { MachineRuntime } from "./machine-runtime.ts";
+import { qemuCommand } from "./qemu-command.ts";
 import { Qemu } from "./qemu.ts";
 import { askMonitor } from "./qmp.ts";
 import { execCases } from "./testing/exec-cases.ts";
@@ -18,6 +19,7 @@ import { boot, bootTimeout, canRunGuests, exitOf, file, imageFiles, linux, logOf
 import { probeVirtiofs } from "./virtiofs.ts";
 
 const hasVirtiofs = (await probeVirtiofs()) === null;
+const hasTaps = spawnSync("unshare", ["--net", "ip", "tuntap", "add", "mode", "tap"]).status === 0;
 
 describe.skipIf(!canRunGuests)("QEMU", () => {
   const guest = useGuests();
@@ -99,7 +101,9 @@ describe.skipIf(!canRunGuests)("QEMU", () => {
     });
 
     it("stops by its signal, and leaves its volume to a job on a microvm, whose failure is told", async () => {
+      const cutOff = await runtime.exec(task, noInputs, { command: ["sleep", "600"] });
       await runtime.stop(task, 100_000);
+      expect(await cutOff.exited).toBeGreaterThan(128);
       expect(await exitOf(runtime, task)).toEqual({ code: 0, signal: null, oom: false });
       await expect(output("true")).rejects.toThrow("not running");
       await runtime.remove(task);
@@ -140,6 +144,19 @@ describe.skipIf(!canRunGuests)("QEMU", () => {
     await expect(run(runtime, task, "true")).rejects.toThrow("install qemu-guest-agent");
     await runtime.stop(task, 100);
     expect(await exitOf(runtime, task)).toMatchObject({ signal: "SIGKILL" });
+  });
+
+  it.skipIf(!hasTaps)("gives a tenant's machine a card on its tap, and no other way out", () => {
+    const task = guest();
+    writeFileSync(join(task.folder, "seed.iso"), "seed");
+    const command = qemuCommand(task, { hasKvm: false, cpuKilohertz: 1, tap: "tap0", isIsolated: false });
+    const paused = [...command.map((word) => (word.startsWith("stdio,") ? "null,id=serial" : word)), "-S", "-monitor", "stdio"];
+    const network = execFileSync("unshare", ["--net", ...paused], {
+      cwd: task.folder,
+      input: "info network\nquit\n",
+      timeout: 60_000,
+    });
+    expect(network.toString()).toMatch(new RegExp(`restrict=on.*${macAddress(task, "tenant")}.*type=tap,ifname=tap0`, "s"));
   });
 
   it("trusts an accelerator only when a guest finishes under it", async () => {

@@ -72,6 +72,8 @@ async function attachShell(runFolder: string, signal: AbortSignal): Promise<Chan
   const port = closed.find(({ label, filename }) => shellPorts.includes(label) && filename.startsWith("disconnected:"))?.label;
   if (port === undefined)
     throw new Error(`a machine runs at most ${shellPorts.length / 2} commands at a time: wait for one to end`);
+  // QEMU leaves a port throttled if a failed write told it that the last client had gone. Only the next close resets that.
+  (await Channel.open(join(runFolder, port), signal)).socket.destroy();
   const channel = await Channel.open(join(runFolder, port), signal);
   await askGuestAgent(runFolder, "guest-exec", { path: "/bin/sh", arg: ["-c", attachScript, port] }, signal);
   return channel;

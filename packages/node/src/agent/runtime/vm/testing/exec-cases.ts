@@ -25,14 +25,13 @@ export function execCases(running: () => readonly [Runtime, Task]): void {
     expect(await (await exec({ command: ["no-such-program"] })).exited).toBe(127);
   });
 
-  // It fails now and then: docs/virtual-machines.md, "Known fault".
-  const triesKnownFaults = process.env["AETHER_KNOWN_FAULTS"] === "1";
-  it.runIf(triesKnownFaults)("ends a killed command, and leaves its unread input and output to nobody", async () => {
+  it("ends a killed command, and leaves its unread input and output to nobody", async () => {
     const flood = await exec({ command: ["yes"] });
     flood.stdin.write("touch /run/leaked\n".repeat(100_000));
     await expect.poll(() => flood.stdout.readableLength).toBeGreaterThan(0);
     flood.kill();
     expect(await flood.exited).toBe(137);
+    expect(await text(flood.stdout)).toMatch(/^y\n/);
     await expect.poll(async () => (await run(...running(), "pidof yes")).code).toBe(1);
     const answers = await Promise.all(["a", "b", "c"].map((word) => run(...running(), "cat; ls /run/leaked", word)));
     expect(answers.map(({ output }) => output)).toEqual(["a", "b", "c"]);

@@ -53,7 +53,9 @@ export async function boot(runtime: Runtime, task: Task, inputs = noInputs): Pro
 }
 
 export async function exitOf(runtime: Runtime, task: Task) {
-  await expect.poll(async () => ((await runtime.observe(task)).state === "exited" ? "" : logOf(task)), bootTimeout).toBe("");
+  await expect
+    .poll(async () => ((await runtime.observe(task)).state === "exited" ? "exited" : logOf(task)), bootTimeout)
+    .toBe("exited");
   const seen = await runtime.observe(task);
   return seen.state === "exited" ? seen.exit : null;
 }
