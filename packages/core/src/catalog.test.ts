@@ -14,8 +14,8 @@ function rowOf({ type, formerly, fields = [] }: CommandType | EventType, cells: 
   return `| ${code(type)}${former} | ${cells} | ${names.join(", ") || "–"} |`;
 }
 
-const sectionOf = ({ name, backup, indexes = {}, due, commands, events }: Noun): string => `## ${name}
-In backups: ${backup === undefined ? "no" : code(`${backup.folder}/`)}.
+const sectionOf = ({ name, backup, facts, indexes = {}, due, commands, events }: Noun): string => `## ${name}
+In backups: ${backup === undefined ? (facts === undefined ? "no" : code(`observed/${facts.folder}/`)) : code(`${backup.folder}/`)}.
 Indexes: ${Object.keys(indexes).map(code).join(", ") || "none"}.
 Due times: ${due === undefined ? "no" : "yes"}.
 

@@ -46,6 +46,14 @@ export interface BackupCodec<R = unknown> {
   readonly check?: (before: World, after: World, changed: ReadonlySet<string>) => Rejection | null;
 }
 
+/** What backups record of a noun without a codec. It is never restored, and causes no backup. */
+export interface BackupFacts<R = unknown> {
+  /** Below `observed/`. */
+  readonly folder: string;
+  /** JSON; undefined leaves the thing out. */
+  readonly of: (row: R) => unknown;
+}
+
 /** A noun is a folder in core/src and one line in registry.ts. */
 export interface Noun<R = unknown> extends Table<R> {
   readonly events: readonly EventType[];
@@ -62,8 +70,9 @@ export interface Noun<R = unknown> extends Table<R> {
   readonly view?: NounView<R>;
   /** The leader runs it. */
   readonly controller?: Controller;
-  /** Without it the noun's things are in no backup. */
+  /** Without it no backup can restore the noun's things. */
   readonly backup?: BackupCodec<R>;
+  readonly facts?: BackupFacts<R>;
   /** Its part of the HTTP API. */
   readonly routes?: readonly RouteGroup[];
 }

@@ -4,6 +4,7 @@ import { auctions, evolveAuction } from "../auction/state.ts";
 import { defineNoun } from "../kernel/noun.ts";
 import { placementRules } from "../placement/decide.ts";
 import { placementEvents } from "../placement/events.ts";
+import { placementFacts } from "../placement/facts.ts";
 import { evolvePlacement, placements } from "../placement/state.ts";
 import { placementView } from "../placement/view.ts";
 import { volumeEvents } from "../volume/events.ts";
@@ -43,6 +44,7 @@ export const placement = defineNoun({
   commands: placementRules,
   evolve: evolvePlacement,
   view: placementView,
+  facts: placementFacts,
 });
 
 export const auction = defineNoun({ ...auctions, events: auctionEvents, commands: auctionRules, evolve: evolveAuction });

@@ -39,6 +39,8 @@ class Fleet {
   term = 1;
   now = 0;
   dirty = true;
+  /** Whether entries change what is wanted. */
+  news = true;
   /** What members see of the world while they have not caught up. */
   behind: RulesBench["world"] | null = null;
   onPause: () => void = () => undefined;
@@ -119,6 +121,7 @@ class Fleet {
         const commit = await commitOn(member.home, `${cause} ${index}`);
         return { commit, index, at: 0, tookMs: 5, bytes: 100, things: 9, changed: 1, wanted: commit };
       },
+      takeNews: () => this.news,
       reset: () => undefined,
       close: () => undefined,
     };
@@ -188,6 +191,16 @@ describe("the leader", () => {
     expect(fleet.row.last?.holders.length).toBeGreaterThanOrEqual(2);
     await fleet.pass(6_000);
     expect(await fleet.heads()).toEqual([commit, commit, commit]);
+  });
+
+  it("does not wait for entries that change nothing wanted", async () => {
+    const fleet = new Fleet();
+    fleet.news = false;
+    for (let at = 0; at < 32; at += 1) {
+      fleet.set(at);
+      await fleet.pass(1_000);
+    }
+    expect(fleet.row.last).not.toBeNull();
   });
 
   it("lets changes come together, but not for ever", async () => {

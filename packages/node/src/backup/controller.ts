@@ -23,6 +23,8 @@ import { restoreUnderWay } from "./staging.ts";
 /** What writes commits; store's BackupWriter. */
 export interface CommitWriter {
   readonly dirty: boolean;
+  /** Whether what is wanted may have changed since the last call. Without it, each entry counts as a change. */
+  takeNews?(): boolean;
   backup(cause: string, how?: { readonly force?: boolean }): Promise<BackupMade | null>;
   reset(): void;
   close(): void;
@@ -99,6 +101,8 @@ export class BackupController {
   /** How far apart the looks at this leader are, for what the rows say is asked for and recorded. */
   #looks = { at: "", ms: 0 };
   #said = "";
+  /** Of the newest entry that the schedule has not been told of. */
+  #appliedAt: number | null = null;
   #wakeIn: (ms: number) => void = () => undefined;
 
   constructor(o: BackupControllerOptions) {
@@ -159,7 +163,7 @@ export class BackupController {
     const leading = this.#leading;
     if (leading === null) return;
     this.#leading = null;
-    this.#written = null;
+    this.#written = this.#appliedAt = null;
     leading.unsubscribe();
     await this.#o.stopTidying();
     leading.writer?.close();
@@ -177,6 +181,8 @@ export class BackupController {
       if (row.open === null && !this.#isAutomatic()) return;
       leading.writer ??= await this.#o.home.exclusive(() => this.#o.openWriter());
       if (row.open !== null) return await this.#backUp(leading, leading.writer, row.open);
+      if (this.#appliedAt !== null && (leading.writer.takeNews?.() ?? true)) leading.schedule.changed(this.#appliedAt);
+      this.#appliedAt = null;
       const due = leading.schedule.due(now(), leading.writer.dirty);
       const cause = row.failed === null ? due : causes.again;
       if (cause !== null) await submit(RequestBackup.of(this.#o.cluster.name, { cause }));
@@ -191,7 +197,7 @@ export class BackupController {
     const ours = `backup/${this.#o.cluster.name}`;
     const unsubscribe = store.onApplied((changed) => {
       if (changed?.size === 1 && changed.has(ours)) return;
-      schedule.changed(now());
+      this.#appliedAt = now();
       if (settings.enabled) this.#wakeIn(passMs);
     });
     return { term: store.role.term, since: now(), schedule, unsubscribe, writer: null, settled: false, note: "" };

@@ -74,6 +74,11 @@ export class BackupWriter {
     return this.gathered.dirty;
   }
 
+  /** Whether what is wanted may have changed since the last call. */
+  takeNews(): boolean {
+    return this.gathered.takeNews();
+  }
+
   /**
    * Writes a commit; null when nothing that is wanted has changed. `cause`: one line for people. One at a time. Rejects when the disk does,
    * with ObjectDamaged, BranchMoved, or BackupFault for a repository that this cluster cannot go on from. Then the branch is where
@@ -141,8 +146,8 @@ export class BackupWriter {
   /** All rows, or those of many things, as they were a moment ago. */
   private async writeMany(head: Head, cause: string, force: boolean): Promise<Written | null> {
     const { store, pace = sharingPace() } = this.options;
-    const all = this.gathered.lost;
     const frozen = await store.freeze();
+    const all = this.gathered.lost;
     try {
       // none that had changed by the frozen log position is missing, and of those that changed since the frozen row is taken
       const wanted = all ? null : new Set(this.gathered.things());

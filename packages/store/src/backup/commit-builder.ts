@@ -1,4 +1,5 @@
 /** One commit in the making: things are put where their files belong, and what that changes becomes objects of one pack. */
+import { factsPath, factsText, isFactsPath } from "@aether/core/backup/fact-files";
 import { manifestFormat, manifestPath, manifestText, type Manifest } from "@aether/core/backup/manifest";
 import { BackupFault, observedFolder, observedFile, parseThing, pathOf, wantedFile } from "@aether/core/backup/thing-files";
 import type { Noun } from "@aether/core/kernel/noun";
@@ -80,7 +81,7 @@ export class CommitBuilder {
   /** Puts the files of a thing where they belong, or takes them away. */
   async take({ noun: name, id, stored }: TakenThing): Promise<void> {
     const noun = this.backedUp.get(name);
-    if (noun?.backup === undefined) return;
+    if (noun?.backup === undefined) return this.takeFacts({ noun: name, id, stored });
     const place = pathOf(noun.backup.folder, id);
     if (stored !== undefined) this.count(name, id, stored);
     const wanted = stored === undefined ? null : wantedFile(noun, stored);
@@ -120,6 +121,7 @@ export class CommitBuilder {
       const noun = nouns.get(path.slice(0, Math.max(0, path.indexOf("/"))));
       // whatever else was there had no business in it
       if (noun !== undefined) this.changes.add(noun.name, await this.idIn(path, oid), "removed");
+      else if (isFactsPath(this.parts.registry, path)) this.seenOnly = null;
     }
   }
 
@@ -150,6 +152,14 @@ export class CommitBuilder {
   /** Leaves nothing behind on disk; the folders in memory are not to be used any more. */
   abandon(): Promise<void> {
     return this.writer.discard();
+  }
+
+  private async takeFacts({ noun: name, id, stored }: TakenThing): Promise<void> {
+    const noun = this.parts.registry.noun(name);
+    if (noun?.facts === undefined) return;
+    const [before, now] = await this.put(factsPath(noun.facts, id), stored && factsText(noun, stored));
+    if (before !== now) this.noteSeen(`${name}/${id}`);
+    await this.breathe();
   }
 
   private manifest(wanted: Oid): Manifest {

@@ -2,7 +2,7 @@
  * What has changed since the newest commit: the things that the store says have, as long as they are not too many and nobody has replaced
  * rows or repository as a whole. Then all of both are to be compared.
  */
-import { filesOf } from "@aether/core/backup/thing-files";
+import { wantedFile } from "@aether/core/backup/thing-files";
 import type { Registry } from "@aether/core/kernel/registry";
 import type { EventStore } from "../types.ts";
 import { blobOf, oidOf, type Oid } from "../git/object.ts";
@@ -24,8 +24,13 @@ export class Gathered {
   private readonly unseen = new Map<Thing, number>();
   /** What was wanted when it was looked at: of things that also change without anybody wanting anything else. */
   private readonly remembered = new Map<Thing, Oid>();
+  /** Up to which entry {@link takeNews} has answered, and the files of wanted state that it took for news. */
+  private newsIndex = -1;
+  private readonly news = new Map<Thing, Oid | null>();
   /** Up to this entry anything may have changed; -1 for nothing. */
   private lostAt: number;
+  /** The same for facts alone. */
+  private factsLostAt = -1;
   /** All of that was looked at, and nothing else is wanted. */
   private looked = false;
 
@@ -41,7 +46,7 @@ export class Gathered {
 
   /** Whether more than the things of {@link things} may have changed. */
   get lost(): boolean {
-    return this.lostAt >= 0;
+    return this.lostAt >= 0 || this.factsLostAt >= 0;
   }
 
   get size(): number {
@@ -59,10 +64,25 @@ export class Gathered {
 
   /** Whether something may be wanted now that the newest commit does not say. */
   get dirty(): boolean {
-    if (this.lost && !this.looked) return true;
+    if (this.lostAt >= 0 && !this.looked) return true;
     for (const thing of this.unseen.keys()) {
       if (this.mayWant(thing)) return true;
       this.unseen.delete(thing);
+    }
+    return false;
+  }
+
+  /** Whether what is wanted may have changed since the last call. */
+  takeNews(): boolean {
+    const since = this.newsIndex;
+    this.newsIndex = this.store.applied;
+    for (const [thing, index] of this.unseen) {
+      if (index <= since) continue;
+      if (!this.observes(thing)) return true;
+      const file = this.wantedOf(thing);
+      if (file === (this.news.get(thing) ?? this.remembered.get(thing))) continue;
+      this.news.set(thing, file);
+      return true;
     }
     return false;
   }
@@ -81,11 +101,13 @@ export class Gathered {
     dropUpTo(this.changes, index);
     this.seen(index);
     if (this.lostAt <= index) this.lostAt = -1;
+    if (this.factsLostAt <= index) this.factsLostAt = -1;
   }
 
   /** Everything up to this entry was looked at, and nothing else is wanted. */
   seen(index: number): void {
     dropUpTo(this.unseen, index);
+    this.news.clear();
   }
 
   /**
@@ -114,7 +136,9 @@ export class Gathered {
   }
 
   private note(thing: Thing, index: number): void {
-    if (this.registry.noun(nounOf(thing))?.backup === undefined) return;
+    const { backup, facts } = this.registry.noun(nounOf(thing)) ?? {};
+    if (facts !== undefined) this.noteFacts(thing, index);
+    if (backup === undefined) return;
     if (this.changes.size >= gatheredMax && !this.changes.has(thing)) {
       this.lose();
       return;
@@ -123,16 +147,25 @@ export class Gathered {
     this.unseen.set(thing, index);
   }
 
+  /** However many they are, nothing else is wanted for it. They leave half of the room to other things. */
+  private noteFacts(thing: Thing, index: number): void {
+    if (this.changes.size < gatheredMax / 2) this.changes.set(thing, index);
+    else this.factsLostAt = index;
+  }
+
   private observes(thing: Thing): boolean {
     return this.registry.noun(nounOf(thing))?.backup?.observed !== undefined;
   }
 
   private mayWant(thing: Thing): boolean {
-    if (!this.observes(thing)) return true;
+    return !this.observes(thing) || this.wantedOf(thing) !== this.remembered.get(thing);
+  }
+
+  private wantedOf(thing: Thing): Oid | null {
     const noun = this.registry.noun(nounOf(thing));
     const stored = this.store.world.get(nounOf(thing), idOf(thing));
-    const [file] = noun === undefined || stored === undefined ? [] : filesOf(noun, stored);
-    return file === undefined || oidOf(blobOf(file.text)) !== this.remembered.get(thing);
+    const file = noun === undefined || stored === undefined ? null : wantedFile(noun, stored);
+    return file === null ? null : oidOf(blobOf(file.text));
   }
 }
 

@@ -1,6 +1,7 @@
 /** Whether a commit is what Aether wrote: every object by its hash, every file by its form, the manifest by what is there. */
 import { manifestPath, parseManifest, type Manifest } from "@aether/core/backup/manifest";
 import { upcastWanted } from "@aether/core/backup/codec-version";
+import { isFactsPath } from "@aether/core/backup/fact-files";
 import { BackupFault, observedFolder, parseObserved, parseThing, type WantedThing } from "@aether/core/backup/thing-files";
 import type { BackupCodec } from "@aether/core/kernel/noun";
 import type { Registry } from "@aether/core/kernel/registry";
@@ -108,6 +109,8 @@ class Check {
       return;
     }
     this.files++;
+    // No program reads these, so their hash is all that is checked.
+    if (isFactsPath(this.registry, path)) return void (await this.object(path, oid));
     if (path.startsWith(`${observedFolder}/`)) this.observed.add(path.slice(observedFolder.length + 1));
     else if (this.observing.has(path.slice(0, path.indexOf("/")))) this.wanted.add(path);
     const text = await this.text(path, oid);
