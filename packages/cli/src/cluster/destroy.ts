@@ -20,6 +20,7 @@ import { readIfThere } from "@aether/cloud/local/durable-file";
 import { localAgentProvider, localProvider, withClusterLock } from "../provider/local-cluster.ts";
 import { provider } from "../provider/provider-call.ts";
 import { countDoomedAgents } from "./doomed-agents.ts";
+import { doomedWork } from "./doomed-work.ts";
 
 /** `aether cluster destroy [NAME]`. Interrupted, it is finished by running it again: the journal goes last. */
 export const run: Run = async (call, shell) => {
@@ -33,6 +34,7 @@ export const run: Run = async (call, shell) => {
   const journal = await readable(bare.journal);
   const folder = clusterFolder(shell.home, name, journal?.settings.dataDir ?? null);
   const agents = Math.max(journal?.agents ?? 0, await countDoomedAgents(shell, name, journal));
+  const work = call.switched("yes") || call.switched("dry-run") ? "" : await doomedWork(shell.home, name);
   const hosts = (journal?.identity == null ? (plan ?? journal) : journal)?.hosts;
   if (hosts !== undefined) {
     const { path = null, remote = null } = (journal ?? plan)?.settings.backup ?? {};
@@ -42,14 +44,14 @@ export const run: Run = async (call, shell) => {
       return { left, text: leftText(left) };
     };
     const { destroyOnHosts } = await import("../hosts/destroy.ts");
-    return destroyOnHosts(call, shell, { name, settings: hosts, journal, backups });
+    return destroyOnHosts(call, shell, { name, settings: hosts, journal, backups, work });
   }
   const atMost = call.integer("at-most");
   const settings = journal?.cloud ?? plan?.cloud ?? null;
   if (settings !== null) {
     const nodes = journal?.identity?.nodes.length ?? plan?.size ?? 0;
     const clusterId = journal?.identity?.clusterId ?? null;
-    const ours: Ours = { folder, journal, isHere: text !== null };
+    const ours: Ours = { folder, journal, isHere: text !== null, work };
     return destroyInCloud(call, shell, { name, settings, clusterId, expected: atMost ?? nodes + agents }, ours);
   }
   if (text === null) {
@@ -65,7 +67,7 @@ export const run: Run = async (call, shell) => {
       "if it is in a cloud, give its file: --config FILE; else remove its folder by hand",
     );
   }
-  return destroyLocal(call, shell, name, { folder, journal, isHere: true });
+  return destroyLocal(call, shell, name, { folder, journal, isHere: true, work });
 };
 
 interface Ours {
@@ -73,13 +75,14 @@ interface Ours {
   readonly journal: Journal | null;
   /** Whether this computer has a folder of it. */
   readonly isHere: boolean;
+  readonly work: string;
 }
 
 /** A damaged journal of a cluster in a cloud must not be taken for a local one's: its machines would go on costing money. */
 const bareOfInstances = async (name: string, folder: ClusterFolder): Promise<boolean> =>
   (await provider(localProvider(name, folder).compute.list(clusterLabels(name)))).length === 0;
 
-async function destroyLocal(call: Invocation, shell: Shell, name: string, { folder, journal }: Ours): Promise<number> {
+async function destroyLocal(call: Invocation, shell: Shell, name: string, { folder, journal, work }: Ours): Promise<number> {
   const there = await provider(localProvider(name, folder).compute.list(clusterLabels(name)));
   const agents = await provider(localAgentProvider(name, folder).compute.list(clusterLabels(name)));
   const names = [...new Set([...there, ...agents].map((instance) => instance.name))];
@@ -93,7 +96,7 @@ async function destroyLocal(call: Invocation, shell: Shell, name: string, { fold
     return exit.done;
   }
   const what = `this ends ${counted(names.length, "instance")} of cluster ${name} and removes the data, the cluster's secret and its keys`;
-  await confirmByName(shell, what, name, call.switched("yes"));
+  await confirmByName(shell, what + work, name, call.switched("yes"));
   const progress = follow(shell);
   await withClusterLock(folder, "cluster destroy", async () => {
     if (journal !== null) await writeJournal(folder.journal, { ...journal, state: "destroying" });
@@ -112,7 +115,7 @@ async function destroyInCloud(
   call: Invocation,
   shell: Shell,
   doomed: Doomed,
-  { folder, journal, isHere }: Ours,
+  { folder, journal, isHere, work }: Ours,
 ): Promise<number> {
   const { destroyCloud, lookAtDoomed } = await import("../cloud/cloud-destroy.ts");
   const { name } = doomed;
@@ -125,7 +128,7 @@ async function destroyInCloud(
     return exit.done;
   }
   const what = `this deletes ${counted(names.length, "instance")} of cluster ${name} at ${doomed.settings.provider}, with all data, secret and keys`;
-  await confirmByName(shell, what, name, call.switched("yes"));
+  await confirmByName(shell, what + work, name, call.switched("yes"));
   const progress = follow(shell);
   const act = async (): Promise<void> => {
     if (journal !== null) await writeJournal(folder.journal, { ...journal, state: "destroying" });

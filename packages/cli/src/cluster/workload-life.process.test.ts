@@ -77,8 +77,17 @@ describe("the workloads of a local cluster", { timeout: 200_000 }, () => {
     await expect.poll(() => taskOn("n1").pid, patiently).not.toBe(pid);
   });
 
+  it("run again after a recovery, which names the retired volumes", async () => {
+    await aether("cluster", "stop");
+    const output = await aether("cluster", "recover", "--from-member", "n1", "--yes");
+    expect(output).toContain(`the volumes of removed nodes are in ${join(operator.clusterFolder, "retired-volumes")}\n`);
+    await expect.poll(() => taskOn("n1").pid, patiently).toBeGreaterThan(0);
+  });
+
   it("leave nothing when it is destroyed", async () => {
     const { remains } = taskOn("n1");
+    const question = async () => (await operator.run("cluster", "destroy", "local")).stderr;
+    await expect.poll(question, patiently).toContain("(workloads: idle; volumes: idle.a1.data, idle.n1.data)");
     await aether("cluster", "destroy", "local", "--yes");
     expect(remains()).toEqual([]);
   });

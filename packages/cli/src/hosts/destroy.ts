@@ -26,6 +26,8 @@ export interface Doomed {
   readonly name: string;
   readonly settings: HostsSettings;
   readonly journal: Journal | null;
+  /** Its workloads and volumes, for the question. */
+  readonly work?: string;
   /** Backups that stay when these hosts are cleaned, and the words for them. */
   readonly backups: (hosts: readonly string[]) => { readonly left: readonly string[]; readonly text: string };
 }
@@ -66,7 +68,7 @@ export async function destroyOnHosts(call: Invocation, shell: Shell, doomed: Doo
   const places = found.map(({ host }) => host).join(", ") || "no host";
   await confirmByName(
     shell,
-    `this removes cluster ${name} from ${places}, with all data, secret and keys`,
+    `this removes cluster ${name} from ${places}, with all data, secret and keys${doomed.work ?? ""}`,
     name,
     call.switched("yes"),
   );

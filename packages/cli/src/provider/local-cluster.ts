@@ -48,9 +48,11 @@ export const localAgentProvider = (name: string, { root }: ClusterFolder, agents
     agentsJoin,
     beforeDelete: async (dataDir) => {
       await endWorkIn(dataDir, "kill");
-      await retireVolumes(dataDir, join(root, "retired-volumes"));
+      await retireVolumes(dataDir, retiredVolumesIn(root));
     },
   });
+
+export const retiredVolumesIn = (root: string): string => join(root, "retired-volumes");
 
 /** They outlast their agent's folder, until the cluster is destroyed. */
 async function retireVolumes(dataDir: string, retired: string): Promise<void> {

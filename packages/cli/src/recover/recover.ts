@@ -1,5 +1,6 @@
 /** `aether cluster recover --from-member NODE`: a cluster whose quorum is lost for good goes on from the one disk that is left. */
 import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { resolve } from "node:path";
 import { finishRecovery, type FolderReport, type PreparedRecovery } from "@aether/node/recovery/recover-folder";
@@ -22,7 +23,7 @@ import { exit, Failure, usage } from "../shell/failure.ts";
 import { follow } from "../shell/progress.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
-import { withClusterLock } from "../provider/local-cluster.ts";
+import { retiredVolumesIn, withClusterLock } from "../provider/local-cluster.ts";
 
 const waitMs = 60_000;
 
@@ -34,11 +35,13 @@ export const run: Run = async (call, shell) => {
   const { cluster, upTo, committed, member } = report;
   const result = { name: cluster.name, id: cluster.id, oldId: cluster.old, node, member: member.id, oldMember: member.old };
   const entries = { first: report.first, committed, upTo, surelyLost: surelyLost(report), tail: report.tail, index };
+  const retiredVolumes = [retiredVolumesIn(clusterFolder(shell.home, cluster.name).root)].find(existsSync) ?? null;
   const words =
     `cluster ${cluster.name} goes on as ${cluster.id}: ${node} is its one member, with everything up to entry ${upTo}\n` +
     `kept for as long as you want it: ${[retired, ...kept].join(", ")}\n` +
+    (retiredVolumes === null ? "" : `the volumes of removed nodes are in ${retiredVolumes}\n`) +
     `next: aether cluster status · aether cluster scale --nodes 3`;
-  printResult(call, shell, { ...result, ...entries, retired, kept }, words);
+  printResult(call, shell, { ...result, ...entries, retired, kept, retiredVolumes }, words);
   await noteInheritedAgents(shell, cluster.name);
   return exit.done;
 };
