@@ -45,6 +45,7 @@ const killGroup = (pid: number): void => void process.kill(-pid, "SIGKILL");
 export async function startTimes(trial: Trial): Promise<StartTimes> {
   const folder = agentFolder(mkdtempSync(join(tmpdir(), "aether-startup-")));
   const work = await NodeWork.open({
+    key: "key",
     node: "bench",
     boot: "bench",
     folder,

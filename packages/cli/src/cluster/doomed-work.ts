@@ -18,9 +18,13 @@ export async function doomedWork(home: string, name: string): Promise<string> {
     if (context === undefined || context.endpoints.length === 0) return "";
     const connection = await connectContext(context);
     const named = async (list: Listed, path: string): Promise<readonly string[]> => {
-      const page = await connection.api.call<Page>("GET", `${path}?consistency=stale&limit=${namedMax + 1}`, { timeoutMs: askMs });
+      const page = await connection.api.call<Page>("GET", `${path}?consistency=stale&limit=${namedMax + 1}`, {
+        timeoutMs: askMs,
+      });
       const names = page[list].map((item) => item.name ?? item.id);
-      return names.length === 0 ? [] : [`${list}: ${names.slice(0, namedMax).join(", ")}${names.length > namedMax ? " and more" : ""}`];
+      return names.length === 0
+        ? []
+        : [`${list}: ${names.slice(0, namedMax).join(", ")}${names.length > namedMax ? " and more" : ""}`];
     };
     const lists = [named("workloads", apiPaths.workloads.list), named("volumes", apiPaths.workloads.volumes)];
     const text = (await Promise.all(lists).finally(() => connection.close())).flat().join("; ");

@@ -32,7 +32,9 @@ export function specFacts({ type, schedule, tenant, labels, priority, spread, co
     `priority ${priority}`,
   ];
   return {
-    type: [type, template.kind, template.vm?.engine ?? [], template.singleton ? "singleton" : []].flat().join(", "),
+    type: [type, template.kind, template.vm?.engine ?? [], template.singleton ? "singleton" : [], template.stay ? "stays" : []]
+      .flat()
+      .join(", "),
     schedule: schedule && `${schedule.cron} (${schedule.timeZone})`,
     image: fileText(template.image),
     artifact: fileText(template.artifact),

@@ -5,7 +5,7 @@ import { AgentTokenUsed } from "../agent-token/events.ts";
 import { tokens } from "../agent-token/state.ts";
 import { reject, type Rejection } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
-import { hasSingleton, singletonRefusal, volumeRefusal, volumesOn } from "../node/holdings.ts";
+import { hasSingleton, singletonRefusal, stayRefusal, volumeRefusal, volumesOn } from "../node/holdings.ts";
 import { members } from "../node/state.ts";
 import { JoinAgent, ScaleAgents } from "./commands.ts";
 import { AgentExpected, AgentJoined } from "./events.ts";
@@ -47,13 +47,12 @@ export const joinRules = [
   ScaleAgents.decidedBy((world, { count }) => {
     const all = world
       .by(agents, "managed", "staying")
-      .map(({ id, row }) => ({ id, row, data: volumesOn(world, id) }))
+      .map(({ id, row }) => ({ id, row, bound: volumeRefusal(id, volumesOn(world, id)) ?? stayRefusal(world, id) }))
       .toSorted(
-        (a, b) => Math.sign(b.data.length) - Math.sign(a.data.length) || worth(b.row) - worth(a.row) || a.id.length - b.id.length,
+        (a, b) => Number(b.bound !== null) - Number(a.bound !== null) || worth(b.row) - worth(a.row) || a.id.length - b.id.length,
       );
-    for (const { id, row, data } of all.slice(count)) {
-      const refusal =
-        volumeRefusal(id, data) ?? (row.contact === "lost" && hasSingleton(world, id) ? singletonRefusal(id) : null);
+    for (const { id, row, bound } of all.slice(count)) {
+      const refusal = bound ?? (row.contact === "lost" && hasSingleton(world, id) ? singletonRefusal(id) : null);
       if (refusal !== null) return refusal;
     }
     const fresh = freshNames(world, count - all.length);

@@ -1,5 +1,5 @@
 /** Asking for a fence, confirming it and cancelling it. */
-import { agents } from "../agent/state.ts";
+import { agents, isGone } from "../agent/state.ts";
 import { noSuchNode } from "../fencing/decide.ts";
 import { isNode } from "../fencing/state.ts";
 import { reject } from "../kernel/command.ts";
@@ -36,7 +36,7 @@ export const fenceRules = [
         ? { events: ofEarlierBoxes.map((each) => PlacementAbandoned.of(each.id, { because })) }
         : leaseRuns;
     if (!isNode(world, id)) return noSuchNode(id);
-    if (state === "proven") return { events: [] };
+    if (state === "proven") return { events: givenUp(world, id).map((each) => PlacementAbandoned.of(each.id, { because })) };
     if (contact === "reachable")
       return reject(
         "conflict",
@@ -59,6 +59,12 @@ export const fenceRules = [
     return { events: pendingStates.includes(state) ? [FenceCancelled.of(id, { because })] : [] };
   }),
 ];
+
+/** A proof by the lease does not end these. */
+function givenUp(world: World, node: string) {
+  const agent = world.get(agents, node)?.row;
+  return agent !== undefined && isGone(agent) ? world.by(placements, "node", node).filter(({ row }) => row.stay === true) : [];
+}
 
 const stateOf = (world: World, node: string): FenceState => world.get(fences, node)?.row.state ?? "closed";
 

@@ -24,3 +24,9 @@ export const singletonRefusal = (node: string): Rejection =>
     `${node} is lost, and may still run a singleton`,
     `if that box is off for good: aether node shutdown ${node} --force --reason TEXT`,
   );
+
+/** Why scaling down does not remove this node, or null. */
+export function stayRefusal(world: World, node: string): Rejection | null {
+  if (world.countBy("placement", "staying", node) === 0) return null;
+  return reject("conflict", `${node} runs a workload that stays there`, `to give that node up, first: aether node drain ${node}`);
+}

@@ -27,13 +27,14 @@ export const placementRules = [
   MovePlacement.decidedBy((world, { id }) => {
     const row = world.get(placements, id)?.row;
     if (row === undefined || !isActive(row)) return reject("not_found", `no placement ${id} is running`);
-    if (!isMovable(world, row)) return reject("conflict", `${id} cannot move`, "only services without volumes do");
+    if (!isMovable(world, row))
+      return reject("conflict", `${id} cannot move`, "only services without volumes and without stay do");
     return { events: row.moving ? [] : [PlacementMoveRequested.of(id, {})] };
   }),
 ];
 
 export const isMovable = (world: World, row: PlacementRow): boolean =>
-  row.workloadType === "service" && templateOf(world, row)?.volumes.length === 0;
+  row.workloadType === "service" && row.stay !== true && templateOf(world, row)?.volumes.length === 0;
 
 function speaksFor(world: World, actor: Identity, { node, incarnation }: PlacementRow): boolean {
   const agent = world.get(agents, node)?.row;

@@ -9,6 +9,7 @@ import { VolumeDeletionOrdered, VolumeReleased } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
 import { WorkloadPurged, WorkloadPurgeOrdered, WorkloadRetained, WorkloadRevisionsDropped } from "../workload/events.ts";
 import { candidateOf, presenceOf } from "./eligibility.ts";
+import { homePlacement, isProvenFor } from "./home.ts";
 import type { Instance, Workload } from "./instances.ts";
 
 /** Of each instance, for their logs. */
@@ -25,7 +26,8 @@ export function cleanUp(
   const events: DomainEvent[] = live.flatMap((each) => endOf(world, each) ?? []);
   for (const { inSpec, placements } of instances) {
     const ended = placements.filter((each) => each.row.ended !== null);
-    for (const each of ended.slice(inSpec && !isPurged ? endedKept : 0)) events.push(PlacementForgotten.of(each.id, {}));
+    const kept = inSpec && !isPurged ? [...ended.slice(0, endedKept), homePlacement(row.spec, ended)] : [];
+    for (const each of ended) if (!kept.includes(each)) events.push(PlacementForgotten.of(each.id, {}));
   }
 
   const revisions = row.earlier
@@ -50,6 +52,7 @@ function endOf(world: World, { id, row }: Placement): DomainEvent | null {
   if (endsByFence(row) && isProven(world, row.node, row.incarnation)) return PlacementFenced.of(id, {});
   if (presenceOf(world, row) !== "gone") return null;
   const agent = world.get(agents, row.node)?.row;
-  const hasEnded = (agent?.incarnation === row.incarnation && agent.vacated) || isProven(world, row.node, row.incarnation);
+  const hasEnded =
+    (agent?.incarnation === row.incarnation && agent.vacated) || isProvenFor(world, row.node, row.incarnation, row.stay);
   return hasEnded || row.singleton !== true || row.workloadType === "daemon" ? PlacementAbandoned.of(id, {}) : null;
 }

@@ -102,10 +102,11 @@ class Planner {
     }
   }
 
-  /** An instance that never had a node does not count, nor does a daemon's on a silent node: they would hold up every update. */
+  /** An instance that never had a node does not count, nor does one that is bound to a silent node: they would hold up every update. */
   #isDown({ slot, inSpec, placements, active, finished }: Instance): boolean {
     if (!inSpec || placements.length === 0 || finished?.row.ended === "succeeded") return false;
     if (active.some((each) => isReady(this.#world, each))) return false;
+    if (active.some(({ row }) => row.stay === true && presenceOf(this.#world, row) === "lost")) return false;
     return this.#workload.row.spec.type !== "daemon" || candidateOf(this.#world, slot)?.unavailable === null;
   }
 

@@ -40,7 +40,7 @@ function evictionOn(world: World, bidder: Bidder, { reservation, priority, rules
     const { id, row } = placement;
     if (row.stop === null && !stopped.has(id)) {
       const rank = world.get(workloads, row.workload)?.row.spec.priority ?? Infinity;
-      if (row.workloadType === "daemon" || rank > priority - priorityGap) continue;
+      if (row.workloadType === "daemon" || row.stay === true || rank > priority - priorityGap) continue;
       weaker.push({ placement, rank });
     }
     staying = plus(staying, row.reservation, -1);

@@ -1,17 +1,18 @@
 /** An instance that needs a node, and what stands in the way of its auction. */
 import { agents } from "../agent/state.ts";
 import type { Reason } from "../auction/reasons.ts";
-import { isProven } from "../fence/state.ts";
 import type { World } from "../kernel/world.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
 import { volumesOf } from "../volume/state.ts";
+import type { Constraints } from "../workload-spec/spec.ts";
 import { candidateOf, ineligibility, presenceOf } from "./eligibility.ts";
+import { homeOf, isProvenFor } from "./home.ts";
 import { isExclusive, type Instance, type Workload } from "./instances.ts";
 
 export interface Vacancy {
   readonly slot: string;
   readonly serial: number;
-  /** The only node that can take it: a daemon's, or that of its volumes. */
+  /** The only node that can take it: a daemon's, that of its volumes, or its home. */
   readonly node: string | undefined;
   /** Besides those of its template. */
   readonly needs: readonly string[];
@@ -40,11 +41,12 @@ export function vacancyOf(
   const { slot, placements, active } = instance;
   const name = `${id}.${slot}`;
   const holder = placements.find(({ row }) => row.ended === null && (row.exclusive === true || isExclusive(spec)))?.row;
+  if (holder?.stay === true && presenceOf(world, holder) === "lost") return awayFromHome(name, holder.node, "contact");
   if (holder !== undefined)
     return presenceOf(world, holder) === "present" ? null : { reason: "lost", detail: unprovenText(name, holder.node) };
   const [last] = placements;
   if (last?.row.ended === null && last.row.stop !== null && presenceOf(world, last.row) === "present") return null;
-  const stray = spec.template.singleton ? strayNode(world, name) : undefined;
+  const stray = spec.template.singleton ? strayNode(world, name, spec.template.stay) : undefined;
   if (stray !== undefined) return { reason: "stray", detail: unprovenText(name, stray) };
 
   // A move that fails is repeated as slowly as a refusal.
@@ -60,7 +62,7 @@ export function vacancyOf(
     };
 
   const data = volumesOf(world, id, slot, spec.template.volumes);
-  const node = spec.type === "daemon" ? slot : data[0]?.row.node;
+  const node = spec.type === "daemon" ? slot : (data[0]?.row.node ?? homeOf(world, spec, placements));
   for (const volume of data) {
     const candidate = candidateOf(world, volume.row.node);
     const why = candidate === undefined ? "gone" : ineligibility(candidate, spec.constraints);
@@ -75,6 +77,8 @@ export function vacancyOf(
         detail: `${volume.id} is on ${volume.row.node}, which ${volumeNodeText[why ?? "apart"] ?? "does not match"}`,
       };
   }
+  const away = spec.template.stay === true && node !== undefined ? homeObstacle(world, name, node, spec.constraints) : null;
+  if (away !== null) return away;
   const isAvoided = ({ row }: Placement): boolean =>
     row.ended === null ? row.moving : (row.moving || isRefusal(row)) && now < row.since + avoidedMs;
   return {
@@ -95,13 +99,28 @@ const volumeNodeText: Readonly<Record<string, string>> = {
   apart: "does not hold its other volumes",
 };
 
+function homeObstacle(world: World, instance: string, node: string, constraints: Constraints): Obstacle | null {
+  const candidate = candidateOf(world, node);
+  const why = candidate === undefined ? "contact" : ineligibility(candidate, constraints);
+  return why === null ? null : awayFromHome(instance, node, why);
+}
+
+function awayFromHome(instance: string, node: string, why: string): Obstacle {
+  const texts: Readonly<Record<string, string>> = {
+    contact: `cannot be reached. To give that node up: aether node shutdown ${node} --force --reason TEXT`,
+    duty: `is not on duty. To go on: aether node undrain ${node}`,
+  };
+  const text = texts[why] ?? "does not match. To move it, name other nodes in [constraints]";
+  return { reason: "stay", detail: `${instance} stays on ${node}, which ${text}` };
+}
+
 const unprovenText = (instance: string, node: string): string =>
   `${instance} may still run on ${node}. If you know that box to be off: aether fence confirm ${node} --because TEXT`;
 
 /** After a recovery a node may run a placement of which the cluster has no row. */
-const strayNode = (world: World, instance: string): string | undefined =>
+const strayNode = (world: World, instance: string, stay: true | undefined): string | undefined =>
   world.by(agents, "has", "strays").find(({ id, row }) => {
-    if (isProven(world, id, row.incarnation)) return false;
+    if (isProvenFor(world, id, row.incarnation, stay)) return false;
     const strays = row.report?.state.strays ?? [];
     return strays.length >= straysMax || strays.some((thing) => thing.startsWith(`placement/${instance}.`));
   })?.id;

@@ -57,6 +57,7 @@ export const runKeys = {
   ),
   time_zone: key(is.textOf(64), '"Europe/Berlin"', "UTC", "The schedule's time zone, by its IANA name."),
   singleton: key(is.truth, "true", "`false`", "Never placed twice. Its agent stops it when it is cut off."),
+  stay: key(is.truth, "true", "`false`", "Never moves, and runs without members: see [edge sites](edge-sites.md)."),
   environment: withSecrets(key(is.variables, '{ LOG_LEVEL = "info" }', "none", "Environment variables.")),
   labels: key(is.labels, '{ team = "shop" }', "none", "Your own notes on the workload."),
 };

@@ -60,7 +60,7 @@ export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
 
 /** A required key is missing only from a file with errors, whose other keys are still checked. */
 function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Template {
-  const { restart = {}, stop = {}, singleton = false, files = [], volumes = [], mounts = [] } = file;
+  const { restart = {}, stop = {}, singleton = false, stay = false, files = [], volumes = [], mounts = [] } = file;
   const kind = kindOf(file);
   const usual = defaults[kind];
   const ports = (file.ports ?? []).map(({ protocol = "http", name = protocol, host, to }) => ({
@@ -89,8 +89,9 @@ function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Templat
       delayMs: restart.delay ?? 1_000,
       delayMaxMs: restart.max_delay ?? Math.max(60_000, restart.delay ?? 0),
     },
-    stop: { signal: stop.signal ?? "SIGTERM", graceMs: stop.grace ?? (singleton ? 8_000 : usual.stopMs) },
+    stop: { signal: stop.signal ?? "SIGTERM", graceMs: stop.grace ?? (singleton && !stay ? 8_000 : usual.stopMs) },
     singleton,
+    ...(stay && { stay }),
     ...(file.user !== undefined && { user: file.user }),
     ...((kind === "vm" || machineKeyIn(file) !== undefined) && { vm: machineOf(file, pinned) }),
   };

@@ -13,6 +13,7 @@ import type { AgentFolder } from "./folder.ts";
 import type { AgentPorts, Orders, Work } from "./ports.ts";
 import { checkHealth } from "./resources/health-check.ts";
 import { Resources } from "./resources/resources.ts";
+import { SealedSecrets } from "./resources/sealed-secrets.ts";
 import { secretsIn } from "./resources/secrets.ts";
 import { TaskStore } from "./resources/task-store.ts";
 import { Runtimes } from "./runtime/list.ts";
@@ -27,6 +28,8 @@ import { assignmentsOf } from "./work/view.ts";
 export interface NodeWorkOptions extends Pick<AgentPorts, "boot" | "clock" | "log"> {
   readonly node: string;
   readonly folder: AgentFolder;
+  /** The agent's private key, which seals secrets. */
+  readonly key: string;
   readonly artifacts: Pick<ArtifactCache, "fetch" | "keepOnly">;
   /** The IP address at which workloads answer. */
   readonly address: () => Promise<string>;
@@ -77,7 +80,7 @@ export class NodeWork implements Work {
       ...o,
       store,
       runtimes,
-      readSecret,
+      secrets: new SealedSecrets(readSecret, o.folder, o.key, o.log),
       fetchArtifact: (digest, signal) => o.artifacts.fetch(digest, signal),
       lackOf: (need) => this.#needs.lackOf(need),
     });
@@ -124,7 +127,7 @@ export class NodeWork implements Work {
   async exec(id: string, request: ExecRequest): Promise<Execution> {
     const record = this.#supervisor.recordOf(id);
     if (!record?.task || !isLaunched(record)) throw new Error("the instance does not run at the moment");
-    const inputs = { environment: this.#resources.environmentOf(record.task), files: [], userData: undefined };
+    const inputs = { environment: await this.#resources.environmentOf(record.task), files: [], userData: undefined };
     return (await this.#runtimes.of(record.task)).exec(record.task, inputs, request);
   }
 

@@ -137,6 +137,7 @@ export class AgentProcess {
     const { log, workloadHost } = this.#host;
     return NodeWork.open({
       node,
+      key,
       boot,
       log,
       clock: this.#clock,

@@ -29,6 +29,7 @@ let work: NodeWork;
 async function openAgent(): Promise<void> {
   work = await NodeWork.open({
     node: "box",
+    key: "key",
     boot: bootId(),
     clock,
     log: { info: () => undefined, warn: () => undefined },

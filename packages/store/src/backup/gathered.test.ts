@@ -47,7 +47,10 @@ describe("what has changed since a commit", () => {
   it("asks for no backup for placements, however many", () => {
     const { gathered, apply } = watched(readyCluster(3));
     gathered.committed(10);
-    apply(Array.from({ length: 60_000 }, (_, at) => `placement/web.${at}.aa`), 11);
+    apply(
+      Array.from({ length: 60_000 }, (_, at) => `placement/web.${at}.aa`),
+      11,
+    );
     expect([gathered.lost, gathered.dirty, gathered.size]).toEqual([true, false, 25_000]);
     gathered.committed(11);
     expect([gathered.lost, gathered.size]).toEqual([false, 0]);

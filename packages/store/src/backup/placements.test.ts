@@ -40,7 +40,10 @@ it("placements join the next backup, cause none, and are not restored", async ()
 
 it("a new leader's backup has the placements that came and went before it led", async () => {
   await b.writer.backup("first");
-  for (const [event, count] of [[made("web.0.aa", "a1"), 1], [PlacementForgotten.of("web.0.aa", {}), 0]] as const) {
+  for (const [event, count] of [
+    [made("web.0.aa", "a1"), 1],
+    [PlacementForgotten.of("web.0.aa", {}), 0],
+  ] as const) {
     apply(event);
     b.writer.reset();
     expect(await b.writer.backup("comparison")).toBeNull();
@@ -50,8 +53,13 @@ it("a new leader's backup has the placements that came and went before it led", 
 });
 
 it("the runs of a scheduled job are no news for the debounce, and each change of its spec is", () => {
-  const declared = (cron: string) => WorkloadDeclared.of("tick", { spec: specOf({ type: "job", schedule: { cron, timeZone: "UTC" } }) });
-  const run = [WorkloadRunDue.of("tick", { dueAt: 1, next: 2 }), made("tick.0.aa", "a1"), WorkloadRunEnded.of("tick", { outcome: "succeeded" })];
+  const declared = (cron: string) =>
+    WorkloadDeclared.of("tick", { spec: specOf({ type: "job", schedule: { cron, timeZone: "UTC" } }) });
+  const run = [
+    WorkloadRunDue.of("tick", { dueAt: 1, next: 2 }),
+    made("tick.0.aa", "a1"),
+    WorkloadRunEnded.of("tick", { outcome: "succeeded" }),
+  ];
   const news = [declared("* * * * *"), ...run, declared("0 * * * *")].map((event) => {
     apply(event);
     return b.writer.takeNews();

@@ -9,6 +9,7 @@ import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
 import type { Disk, Inputs, Task } from "../runtime/runtime.ts";
 import { PortClaims } from "./addresses.ts";
 import { ownVariables } from "./environment.ts";
+import type { SealedSecrets } from "./sealed-secrets.ts";
 import { withSecrets, type ReadSecret } from "./secrets.ts";
 import type { TaskStore } from "./task-store.ts";
 
@@ -16,7 +17,7 @@ interface Sources {
   readonly node: string;
   readonly store: TaskStore;
   readonly runtimes: Runtimes;
-  readonly readSecret: ReadSecret;
+  readonly secrets: SealedSecrets;
   readonly fetchArtifact: (digest: string, signal: AbortSignal) => Promise<string>;
   readonly address: () => Promise<string>;
   readonly lackOf: (need: string) => Promise<string | null>;
@@ -55,28 +56,26 @@ export class Resources {
   }
 
   async inputsOf(task: Task): Promise<Inputs> {
+    const secrets = await this.#s.secrets.of(task);
+    const filled = (text: string): string => withSecrets(text, task.tenant, secrets.read);
     const files: Inputs["files"][number][] = [];
     for (const [at, { path, content, mode }] of task.template.files.entries()) {
       const source = join(content.includes("${secrets:") ? this.#s.runtimes.launcher.runFolder(task) : task.folder, `file-${at}`);
       await rm(source, { force: true });
-      await writeFile(source, this.#filled(task, content), { mode: 0o600 });
+      await writeFile(source, filled(content), { mode: 0o600 });
       // All users can pass through the run folder of such a task.
       await chmod(source, task.account ? mode & 0o700 : mode);
       files.push({ path, source, mode });
     }
-    this.#environments.delete(task.id);
     const userData = task.template.vm?.userData;
-    return { environment: this.environmentOf(task), files, userData: userData && this.#filled(task, userData) };
+    const inputs = { environment: this.#newEnvironment(task, secrets.read), files, userData: userData && filled(userData) };
+    await secrets.seal();
+    return inputs;
   }
 
-  /** That of its latest start, if this process made it. The template's variables win. */
-  environmentOf(task: Task): Inputs["environment"] {
-    const environment = this.#environments.get(task.id) ?? {
-      ...ownVariables(task, this.#s.node),
-      ...Object.fromEntries(Object.entries(task.template.environment).map(([name, text]) => [name, this.#filled(task, text)])),
-    };
-    this.#environments.set(task.id, environment);
-    return environment;
+  /** That of its latest start, if this process made it. */
+  async environmentOf(task: Task): Promise<Inputs["environment"]> {
+    return this.#environments.get(task.id) ?? this.#newEnvironment(task, (await this.#s.secrets.of(task)).read);
   }
 
   async release(id: string): Promise<void> {
@@ -99,7 +98,13 @@ export class Resources {
     return volumes;
   }
 
-  #filled({ tenant }: Task, text: string): string {
-    return withSecrets(text, tenant, this.#s.readSecret);
+  /** The template's variables win. */
+  #newEnvironment(task: Task, read: ReadSecret): Inputs["environment"] {
+    const filled = Object.entries(task.template.environment).map(
+      ([name, text]) => [name, withSecrets(text, task.tenant, read)] as const,
+    );
+    const environment = { ...ownVariables(task, this.#s.node), ...Object.fromEntries(filled) };
+    this.#environments.set(task.id, environment);
+    return environment;
   }
 }

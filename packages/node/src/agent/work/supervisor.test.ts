@@ -115,6 +115,27 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers());
 
+describe("a singleton that stays", () => {
+  beforeEach(() => node.show(placed({ singleton: true, stay: true, restart })));
+
+  it("runs without a lease, also after a boot", async () => {
+    await pass(10 * leaseMs);
+    expect(node.runs()).toBe(true);
+    await node.restartAgent("second");
+    expect([node.runs(), node.starts.length]).toEqual([true, 2]);
+  });
+
+  it("restarts under a view that is not settled, and stops when a settled one lacks it", async () => {
+    await node.show({}, { settled: false });
+    node.exit(1);
+    await pass(1_000);
+    expect(node.runs()).toBe(true);
+    await node.show({});
+    await pass(5_000);
+    expect(node.records.size).toBe(0);
+  });
+});
+
 describe("orders", () => {
   it("take a placement from running to deleted", async () => {
     await node.show(placed());

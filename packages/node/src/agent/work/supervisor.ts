@@ -92,6 +92,9 @@ export class Supervisor implements Work {
   }
 
   #wanted(id: string): Wanted {
+    const task = this.recordOf(id)?.task;
+    // No member may be in reach to settle the view, or to replace a damaged one.
+    if (this.#orders?.settled === false && task?.template.stay === true) return task;
     if (this.#orders?.settled !== true) return "as-is";
     const { carries, view } = this.#orders;
     const placement = this.#placements.get(id);

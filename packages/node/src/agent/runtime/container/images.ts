@@ -1,7 +1,7 @@
 /** The agent's images in podman's store. DATA/images/HEX says which image a digest became; the file's time is its last use. */
-import { mkdirSync, writeFileSync } from "node:fs";
-import { readdir, rm, stat, symlink, utimes } from "node:fs/promises";
-import { join } from "node:path";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { readdir, rm, stat, symlink, utimes, writeFile } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { textIn } from "../../telemetry/reading.ts";
 import type { Task } from "../runtime.ts";
 import { obstacleOf, runTool, tolerate } from "../tool.ts";
@@ -13,15 +13,18 @@ const pullMsMax = 3_600_000;
 
 export class Images {
   readonly #folder: string;
+  readonly #tasks: string;
   readonly #loading = new Map<string, Promise<string>>();
 
   constructor(dataDir: string) {
     this.#folder = join(dataDir, "images");
+    this.#tasks = join(dataDir, "tasks");
   }
 
   /** The id of the task's image. It is loaded if there is no record of it, once for all who ask meanwhile. */
   async idOf(task: Task, signal = new AbortController().signal): Promise<string> {
     const file = this.#fileOf(task);
+    if (task.template.stay === true) await writeFile(join(task.folder, pinOf(file)), "");
     await this.touch(task);
     while (this.#loading.has(file)) await this.#loading.get(file)?.catch(() => signal.throwIfAborted());
     const known = recordIn(file);
@@ -48,6 +51,7 @@ export class Images {
     for (const name of await readdir(this.#folder).catch(() => [])) {
       const file = join(this.#folder, name);
       if (Date.now() - (await stat(file)).mtimeMs < unusedMsMax) continue;
+      if ((await readdir(this.#tasks).catch(() => [])).some((id) => existsSync(join(this.#tasks, id, pinOf(file))))) continue;
       const known = recordIn(file);
       if (known?.isOurs && (await obstacleOf(podman("rmi", "--ignore", known.id))) !== null) continue;
       await rm(file, { force: true });
@@ -58,7 +62,7 @@ export class Images {
     const before = await podman("images", "--all", "--quiet", "--no-trunc");
     const id = (await pull(task, signal)).slice(0, 64);
     mkdirSync(this.#folder, { recursive: true });
-    writeFileSync(this.#fileOf(task), `${id} ${before.includes(id) ? "found" : "loaded"}\n`);
+    writeFileSync(this.#fileOf(task), `${id} ${before.includes(id) ? "found" : "loaded"}\n`, { flush: true });
     return id;
   }
 
@@ -67,6 +71,9 @@ export class Images {
     return join(this.#folder, /sha256:([0-9a-f]{64})$/.exec(name)?.[1] ?? "none");
   }
 }
+
+/** In the folder of a task that could not load its image again. It protects the image also while there is no container. */
+const pinOf = (record: string): string => `pin-${basename(record)}`;
 
 function recordIn(file: string): { readonly id: string; readonly isOurs: boolean } | null {
   const [, id, origin] = /^([0-9a-f]{64}) (\w+)\n$/.exec(textIn(file)) ?? [];

@@ -1,0 +1,48 @@
+import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { SealedSecrets } from "../agent/resources/sealed-secrets.ts";
+import { dataDirOf, taskOf } from "../agent/runtime/testing/task.ts";
+import { agentFolder } from "../configuration/agent-folder.ts";
+
+function box(template: Parameters<typeof taskOf>[0] = { stay: true }) {
+  const [task, warnings] = [taskOf(template), new Array<string>()];
+  onTestFinished(() => rmSync(dataDirOf(task), { recursive: true }));
+  const log = { info: () => undefined, warn: (event: string) => void warnings.push(event) };
+  /** `value`: what the source has. */
+  async function start(value: string | null, { key = "key", id = task.id } = {}): Promise<string> {
+    const source = (): string => {
+      if (value === null) throw new Error("no source");
+      return value;
+    };
+    const secrets = await new SealedSecrets(source, agentFolder(dataDirOf(task)), key, log).of({ ...task, id });
+    const text = secrets.read("db");
+    await secrets.seal();
+    return text;
+  }
+  return { folder: task.folder, warnings, start };
+}
+
+it("a start without the source gets the secret of the last start with it", async () => {
+  const { start, folder, warnings } = box();
+  expect([await start("old"), await start("new wörd"), await start(null)]).toEqual(["old", "new wörd", "new wörd"]);
+  expect(warnings).toEqual(["sealed-secret-used"]);
+  const { content } = JSON.parse(readFileSync(join(folder, "sealed.json"), "utf8")) as { content: string };
+  expect(Buffer.from(content, "base64").includes("new wörd")).toBe(false);
+});
+
+it("a seal opens for no other key or task, and is written anew from the source", async () => {
+  const { start, folder } = box();
+  await start("word");
+  cpSync(folder, join(folder, "../other"), { recursive: true });
+  await expect(start(null, { id: "other" })).rejects.toThrow("no source");
+  await expect(start(null, { key: "other" })).rejects.toThrow("no source");
+  await start("word", { key: "other" });
+  expect(await start(null, { key: "other" })).toBe("word");
+});
+
+it("nothing is sealed for a task that does not stay", async () => {
+  const { start, folder } = box({});
+  await start("word");
+  expect(readdirSync(folder)).toEqual([]);
+});
