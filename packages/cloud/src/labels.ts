@@ -24,6 +24,15 @@ export function nodeLabels(cluster: { readonly id: string; readonly name: string
 export const agentRole: Labels = { "aether-role": "agent" };
 export const agentLabels: typeof nodeLabels = (cluster, node) => ({ ...nodeLabels(cluster, node), ...agentRole });
 
+export function byRole<T extends { readonly labels: Labels }>(
+  instances: readonly T[],
+): Record<"members" | "agents", readonly T[]> {
+  const { members = [], agents = [] } = Object.groupBy(instances, ({ labels }) =>
+    carries(labels, agentRole) ? "agents" : "members",
+  );
+  return { members, agents };
+}
+
 /** What selects all instances of a cluster, and nothing that a person made by hand. */
 export function clusterLabels(name: string): Labels {
   return { [labelKeys.managed]: "true", [labelKeys.cluster]: name };

@@ -33,6 +33,8 @@ export interface LocalOptions {
   readonly graceMs: number;
   /** Its instances are agents that dial these addresses. Their user data is a token, and they have no address. */
   readonly agentsJoin?: readonly string[];
+  /** An agent ends when the member of its name in this registry has died. */
+  readonly memberRegistryDir?: string;
   /** Ends what a daemon has left running, before its data folder is deleted. */
   readonly beforeDelete?: (dataDir: string) => Promise<void>;
   /** The cluster's CA. Without one, certificates can be imported and not issued. */

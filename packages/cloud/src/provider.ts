@@ -74,6 +74,8 @@ export interface Instance {
   readonly zone?: string;
   readonly privateIps?: readonly string[];
   readonly publicIps?: readonly string[];
+  /** In a cloud, when the vendor says that it does not run; `state` does not tell. A suspended machine resumes with its memory. */
+  readonly power?: "off" | "suspended";
   /** False for what can only be deleted: a stop is Unsupported. */
   readonly canStop?: boolean;
   /** Facts that only this provider has, for people and programs: the local one gives pid, dataDir, log. */

@@ -3,7 +3,6 @@ import { execFile } from "node:child_process";
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { signalProcess } from "@aether/cloud/local/process-table";
 import type { InstanceShown, WorkloadShown } from "@aether/core/scheduler/shapes";
 import { spawn } from "node-pty";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -170,8 +169,7 @@ describe("access to workloads", { timeout: 120_000 }, () => {
     await runWeb("two");
     await logs.prints("two\n");
     expect(await sh("aether logs web --instance 0 --previous")).toBe("one\n");
-    const member = operator.instances()[0]?.process;
-    expect(member && signalProcess(member, "SIGKILL")).toBe(true);
+    await operator.killMember("n1");
     await logs.sees("still trying");
     const say = () => operator.run("exec", "web", "--", "sh", "-c", "echo three > draft; mv draft said");
     await expect.poll(say, { ...patiently, interval: 1_000 }).toMatchObject({ code: 0 });

@@ -1,5 +1,7 @@
 /** `aether cluster start` in a cloud: machines that are off are switched on. One that is gone is the leader's to replace. */
 import { minutes } from "effect/Duration";
+import { byRole } from "@aether/cloud/labels";
+import type { Instance } from "@aether/cloud/provider";
 import { dialOf, type Journal } from "../home/journal.ts";
 import { awaitDaemons } from "../provision/provision.ts";
 import { ownLabels, provider, providerFor } from "../provider/provider-call.ts";
@@ -28,12 +30,15 @@ export async function startInCloud(
   }
   const cloud = await providerFor(journal, m.folder, m.shell);
   const instances = await provider(cloud.compute.list(ownLabels(journal)));
-  await sideBySide(instances, async (instance) => {
+  const start = async (instance: Instance): Promise<void> => {
     if (instance.state === "running") return;
     say(`starting ${instance.name}`);
     if (instance.state === "stopped") await provider(cloud.compute.power(instance.id, "start"));
     await provider(cloud.compute.awaitState(instance.id, ["running"], runWithin));
-  });
+  };
+  // Members last: a leader would fence the agents that are still booting.
+  const { agents, members } = byRole(instances);
+  await sideBySide(agents, start).finally(() => sideBySide(members, start));
   const now = await refreshAddresses(m, journal);
   const connection = await connectContext(chooseContext(await readContexts(m.shell.home), journal.name, undefined));
   try {

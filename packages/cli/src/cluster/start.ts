@@ -13,7 +13,7 @@ import { provider } from "../provider/provider-call.ts";
 import { viewCluster, type ClusterView, type MemberView } from "../members/members.ts";
 import { StartProgress } from "./start-progress.ts";
 import { someNames } from "../provision/agents.ts";
-import { reconcileLocalAgents } from "../provision/local-agents.ts";
+import { reconcileLocalAgents, startLocalAgents } from "../provision/local-agents.ts";
 
 const waitMs = 60_000;
 
@@ -24,6 +24,7 @@ export const run: Run = async (call, shell) => {
   const progress = follow(shell);
   const say = (text: string): void => progress.say(text);
   const withinMs = call.duration("timeout") ?? waitMs;
+  let startedAgents: readonly string[] = [];
   const started = await withClusterLock(folder, "cluster start", async () => {
     if (journal.hosts !== undefined) {
       const hosts = (await import("../provider/hosts-access.ts")).openHosts(journal.hosts, folder, shell);
@@ -35,6 +36,7 @@ export const run: Run = async (call, shell) => {
     if (journal.cloud !== undefined)
       return (await import("../cloud/cloud-power.ts")).startInCloud({ shell, folder, journal, withinMs, say });
     const names = await startMissing(journal, folder, say);
+    startedAgents = await startLocalAgents(journal, folder);
     const local = await connectContext(context);
     try {
       await awaitDaemons(localProvider(journal.name, folder), local, journal.identity?.nodes ?? [], journal.name, withinMs, say);
@@ -48,7 +50,11 @@ export const run: Run = async (call, shell) => {
   const index = await awaitCaughtUp(connection, shell.home, withinMs, say, call.duration("timeout") === undefined);
   connection.close();
   const agents = await withClusterLock(folder, "cluster start", async () =>
-    reconcileLocalAgents(connection.context, { ...(await requireJournal(shell.home, journal.name)), withinMs, say }),
+    reconcileLocalAgents(
+      connection.context,
+      { ...(await requireJournal(shell.home, journal.name)), withinMs, say },
+      startedAgents,
+    ),
   );
   progress.end();
   const what = started.length === 0 ? "every member ran already" : `started ${started.join(", ")}`;

@@ -1,3 +1,4 @@
+import { byRole } from "@aether/cloud/labels";
 import type { Instance } from "@aether/cloud/provider";
 import { contextOf } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";
@@ -30,7 +31,11 @@ export const run: Run = async (call, shell) => {
     const running = instances.filter((instance) => instance.state !== "stopped");
     refuseUnstoppable(cluster.name, running);
     if (running.length > 0) progress.say(`stopping ${running.map((instance) => instance.name).join(", ")}`);
-    await Promise.all(running.map((instance: Instance) => provider(cloud.compute.power(instance.id, "stop-graceful"))));
+    // In a cloud the members go first, or their leader would move the work of the first agents that stop.
+    const machines = byRole(running);
+    const stop = (some: readonly Instance[]) =>
+      Promise.all(some.map(({ id }) => provider(cloud.compute.power(id, "stop-graceful"))));
+    await stop(machines.members).finally(() => stop(machines.agents));
     // Last, or the leader would take the agents for lost during a long grace.
     if (journal.provider === "local") await haltLocalWorkloads(journal.name, folder);
     return [...new Set([...running.map((instance) => instance.name), ...agents])];

@@ -5,6 +5,7 @@ import { basename, dirname, join } from "node:path";
 import { make as redact } from "effect/Redacted";
 import type { CertificateIssuer } from "@aether/cloud/certificates/issuer";
 import { readIfThere } from "@aether/cloud/local/durable-file";
+import { agentFoldersOf } from "@aether/cloud/local/layout";
 import { isLock, takeLock } from "@aether/cloud/local/lock";
 import { nodeLabels } from "@aether/cloud/labels";
 import { makeLocalProvider } from "@aether/cloud/local";
@@ -37,12 +38,11 @@ export const localProvider = (name: string, folder: ClusterFolder): CloudProvide
     issuer: keptIssuer(name, folder),
   });
 
-/** The provider of its agents, apart because a member's agent has the member's name. Those that it starts dial `agentsJoin`. */
+/** The provider of its agents. Those that it starts dial `agentsJoin`. */
 export const localAgentProvider = (name: string, { root }: ClusterFolder, agentsJoin: readonly string[] = []): CloudProvider =>
   makeLocalProvider({
     cluster: name,
-    registryDir: join(root, "agent-instances"),
-    nodesDir: join(root, "agents"),
+    ...agentFoldersOf(root),
     daemon: { ...findDaemon(), nodeOptions: agentNodeOptions },
     graceMs,
     agentsJoin,

@@ -1,5 +1,6 @@
 /** The agents of a local cluster: a process for each one that `cluster scale` asked for, and with `[local] member_agents` for each member. */
 import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { make as redact } from "effect/Redacted";
 import { clusterLabels, labelKeys } from "@aether/cloud/labels";
 import type { CloudProvider, Instance } from "@aether/cloud/provider";
@@ -12,7 +13,7 @@ import { connectContext } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import type { Journal } from "../home/journal.ts";
-import { localAgentProvider } from "../provider/local-cluster.ts";
+import { localAgentProvider, localProvider } from "../provider/local-cluster.ts";
 import { provider } from "../provider/provider-call.ts";
 import { sideBySide } from "../provider/side-by-side.ts";
 import { Failure } from "../shell/failure.ts";
@@ -36,6 +37,7 @@ export class LocalAgents implements AgentProvisioner {
   readonly #w: AgentWork;
   readonly #cluster: string;
   readonly #local: CloudProvider;
+  readonly #daemons: CloudProvider;
   /** The members that are to have an agent. */
   readonly #members: readonly string[];
 
@@ -49,15 +51,16 @@ export class LocalAgents implements AgentProvisioner {
       folder,
       nodes.map(({ address }) => agentAddressOf(address)),
     );
+    this.#daemons = localProvider(name, folder);
     this.#members = isWanted ? nodes.map((node) => node.name) : [];
   }
 
   /** Makes the processes what journal and rows say. Resolves with the names of those it started, when they are in contact. */
-  async reconcile(): Promise<readonly string[]> {
+  async reconcile(startedBefore: readonly string[] = []): Promise<readonly string[]> {
     const before = await this.#list();
     // Also keeps the routes of agents away from clusters of earlier releases.
     if (before.length + this.#members.length === 0) return [];
-    const restarted = await this.startStopped();
+    const restarted = [...new Set([...startedBefore, ...(await this.startStopped())])];
     const unwanted = before.map(({ name }) => name).filter((name) => isMemberName(name) && !this.#members.includes(name));
     // Otherwise they are the agents of members that are gone.
     if (this.#members.length === 0) for (const name of unwanted) refuseLoss((await readAgents(this.#w)).get(name));
@@ -71,7 +74,8 @@ export class LocalAgents implements AgentProvisioner {
     await retireAgents(this.#w, leaving, reason);
     await this.removeLeft();
     const [kept, rows] = [(await this.#list()).map(({ name }) => name), await readAgents(this.#w)];
-    const missing = this.#members.filter((name) => !kept.includes(name));
+    const down = await this.#downMembers();
+    const missing = this.#members.filter((name) => !kept.includes(name) && !down.has(name));
     for (const name of missing.filter((one) => rows.has(one))) await this.#revoke(name);
     await this.add(missing);
     const started = restarted.filter((name) => kept.includes(name));
@@ -87,8 +91,10 @@ export class LocalAgents implements AgentProvisioner {
     );
     const whole = stopped.filter(({ facts }) => existsSync(String(facts["dataDir"])));
     for (const one of stopped) if (!whole.includes(one)) await this.#revoke(one.name);
-    await sideBySide(whole, ({ id }) => provider(this.#local.compute.power(id, "start")));
-    return whole.map(({ name }) => name);
+    const down = await this.#downMembers();
+    const startable = whole.filter(({ name }) => !down.has(name));
+    await sideBySide(startable, ({ id }) => provider(this.#local.compute.power(id, "start")));
+    return startable.map(({ name }) => name);
   }
 
   /** Also those whose join has come to nothing. A process that runs may be joining at this moment, so it is listed before its row is read. */
@@ -131,6 +137,12 @@ export class LocalAgents implements AgentProvisioner {
     await submitCommand(this.#w, RevokeAgent.of(name, { reason: "its key is no longer on this computer" }));
   }
 
+  /** Their agents are not started: a member's daemon stands for the machine. */
+  async #downMembers(): Promise<ReadonlySet<string>> {
+    const daemons = await provider(this.#daemons.compute.list(clusterLabels(this.#cluster)));
+    return new Set(daemons.filter(({ state }) => state !== "running").map(({ name }) => name));
+  }
+
   #list(): Promise<readonly Instance[]> {
     return provider(this.#local.compute.list(clusterLabels(this.#cluster)));
   }
@@ -140,14 +152,26 @@ export class LocalAgents implements AgentProvisioner {
 export async function reconcileLocalAgents(
   context: Context,
   { journal, folder, ...wait }: Omit<AgentWork, "connection"> & { readonly journal: Journal; readonly folder: ClusterFolder },
+  startedBefore: readonly string[] = [],
 ): Promise<readonly string[]> {
   if (journal.provider !== "local") return [];
   const connection = await connectContext(context);
   try {
-    return await new LocalAgents({ ...wait, connection }, journal, folder).reconcile();
+    return await new LocalAgents({ ...wait, connection }, journal, folder).reconcile(startedBefore);
   } finally {
     connection.close();
   }
+}
+
+/** Starts those that have joined, without asking the cluster: while its slowest member is awaited, a leader would fence silent agents. */
+export async function startLocalAgents({ name: cluster, identity }: Journal, folder: ClusterFolder): Promise<readonly string[]> {
+  const members = (identity?.nodes ?? []).map(({ address }) => agentAddressOf(address));
+  const { compute } = localAgentProvider(cluster, folder, members);
+  const stopped = (await provider(compute.list(clusterLabels(cluster)))).filter(
+    ({ state, facts }) => (state === "stopped" || state === "failed") && existsSync(join(String(facts["dataDir"]), "agent.json")),
+  );
+  await sideBySide(stopped, ({ id }) => provider(compute.power(id, "start")));
+  return stopped.map(({ name }) => name);
 }
 
 /** Resolves with the names of those that ran. */

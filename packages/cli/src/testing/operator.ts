@@ -7,7 +7,7 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, wri
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
-import type { InstanceRecord } from "@aether/cloud/local/registry";
+import { writeRecord, type InstanceRecord } from "@aether/cloud/local/registry";
 import { endWorkIn } from "@aether/node/configuration/agent-folder";
 import type { Journal } from "../home/journal.ts";
 import { builtCommand, compileCache } from "./built-command.ts";
@@ -129,6 +129,15 @@ export class Operator {
     if (!existsSync(folder)) return [];
     const files = readdirSync(folder).filter((name) => name.endsWith(".json") && !name.startsWith("."));
     return files.toSorted().map((name) => JSON.parse(readFileSync(join(folder, name), "utf8")) as InstanceRecord);
+  }
+
+  /** SIGKILL for a member alone: its agent ends with it only when the provider has not recorded a stop. */
+  async killMember(name: string): Promise<void> {
+    const record = this.instances().find((one) => one.name === name);
+    if (!record?.process) throw new Error(`there is no member ${name}`);
+    await writeRecord(join(this.clusterFolder, "instances"), { ...record, power: "off" });
+    signalProcess(record.process, "SIGKILL");
+    await awaitEnd(record.process, 10_000);
   }
 
   /** Another AETHER_HOME with the same contexts, to be somebody else in. */

@@ -26,8 +26,8 @@ const show = (name: string): Promise<WorkloadShown> => operator.json("workload",
 const get = async (url: string | null): Promise<string> => (await fetch(url ?? "")).text();
 const lastLine = ({ stdout }: Ended): string => stdout.trimEnd().split("\n").at(-1) ?? "";
 
-async function kill(registry: "instances" | "agent-instances", node: string | null): Promise<void> {
-  const target = operator.instances(registry).find(({ name }) => name === node)!.process!;
+async function killAgent(node: string | null): Promise<void> {
+  const target = operator.instances("agent-instances").find(({ name }) => name === node)!.process!;
   signalProcess(target, "SIGKILL");
   await awaitEnd(target, 10_000);
 }
@@ -137,7 +137,7 @@ describe("workloads", { timeout: 180_000 }, () => {
 
   it("outlive their agent, whose successor can stop them", async () => {
     const { node, address } = await show("hello");
-    await kill("agent-instances", node);
+    await killAgent(node);
     expect(await get(address)).toContain(`on ${node}`);
     await aether("cluster start");
     await aether("workload stop hello");
@@ -152,7 +152,7 @@ describe("workloads", { timeout: 180_000 }, () => {
     await expect.poll(() => times().length, soon).toBeGreaterThan(0);
     const status = await operator.json<{ leader: string }>("cluster", "status");
     expect(status).toMatchObject({ workloads: { stopped: 1, succeeded: 2 } });
-    await kill("instances", status.leader);
+    await operator.killMember(status.leader);
     await expect.poll(() => times().at(-1), soon).toBeGreaterThan(Date.now() + 2_000);
     const ran = times();
     expect(ran).toEqual(ran.map((_, at) => ran[0]! + at * 1_000));

@@ -16,6 +16,7 @@ export function describeInstance(instance: Ec2Instance): Instance {
     name: tags[labelKeys.node] ?? hostname,
     state: stateOf(instance),
     rawState: instance.state,
+    ...(instance.state === "stopped" && { power: instance.reason.includes("Hibernate") ? "suspended" : "off" }),
     address: host === "" || port === undefined ? "" : `${host}:${port}`,
     labels: withoutBook(tags),
     createdAt: instance.createdAt,

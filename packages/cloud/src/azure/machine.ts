@@ -21,6 +21,7 @@ export function describeMachine(machine: Machine, cards: readonly Card[], addres
     name: tags[labelKeys.node] ?? machine.name,
     state: stateOf(machine),
     rawState: `${properties.provisioningState} ${powerOf(machine) ?? ""}`.trim(),
+    ...(isOff(machine) && { power: isHibernated(machine) ? "suspended" : "off" }),
     address: host === undefined || port === undefined ? "" : `${host.includes(":") ? `[${host}]` : host}:${port}`,
     labels: withoutBook(tags),
     createdAt: Date.parse(properties.timeCreated),
@@ -73,6 +74,9 @@ export const isFailed = ({ properties }: Machine): boolean => properties.provisi
 export const isDeallocated = (machine: Machine): boolean => powerOf(machine) === "deallocated";
 /** Off, whether it costs or not. */
 export const isOff = (machine: Machine): boolean => isDeallocated(machine) || powerOf(machine) === "stopped";
+/** Its power state is `deallocated` too. */
+const isHibernated = ({ properties }: Machine): boolean =>
+  (properties.instanceView?.statuses ?? []).some(({ code }) => code === "HibernationState/Hibernated");
 export const isRunning = (machine: Machine): boolean => powerOf(machine) === "running";
 
 /** Is it one that Aether made for this cluster? */

@@ -35,6 +35,8 @@ export function describeInstance(instance: GcpInstance): Instance {
     name: labels[labelKeys.node] ?? instance.name,
     state: stateOf(instance),
     rawState: instance.status,
+    ...(["TERMINATED", "STOPPED"].includes(instance.status) && { power: "off" }),
+    ...(instance.status === "SUSPENDED" && { power: "suspended" }),
     address: host === undefined || port === undefined ? "" : `${host}:${port}`,
     labels: withoutBook(labels),
     createdAt: Date.parse(instance.creationTimestamp),

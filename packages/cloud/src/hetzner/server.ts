@@ -16,11 +16,13 @@ export function describeServer(server: Server, now: number): Instance {
   const host = isAttached ? [...privateIps, ...publicIps][0] : undefined;
   const port = server.labels[bookKeys.port];
   const createdAt = Date.parse(server.created);
+  const state = stateOf(server, now - createdAt);
   return {
     id: String(server.id) as InstanceId,
     name: server.labels[labelKeys.node] ?? server.name,
-    state: stateOf(server, now - createdAt),
+    state,
     rawState: server.status,
+    ...(server.status === "off" && state !== "pending" && { power: "off" }),
     address: host === undefined || port === undefined ? "" : `${host.includes(":") ? `[${host}]` : host}:${port}`,
     labels: withoutBook(server.labels),
     createdAt,

@@ -7,6 +7,7 @@ import type { Instance, InstanceState, PowerAction } from "../provider.ts";
 import { errnoOf, makeFolder, writeDurably } from "./durable-file.ts";
 import { fault } from "./failure.ts";
 import { logFatalSignal } from "./fatal-signal.ts";
+import { memberRegistryVariable } from "./member-watch.ts";
 import { awaitEnd, findProcess, isAlive, signalProcess, startOf, type ProcessId } from "./process-table.ts";
 import { removeRecord, writeRecord, type InstanceRecord } from "./registry.ts";
 
@@ -26,6 +27,7 @@ export interface InstanceOptions extends LocalFolders {
   readonly graceMs: number;
   /** Absent for members. */
   readonly agentsJoin?: readonly string[];
+  readonly memberRegistryDir?: string;
   readonly beforeDelete?: (dataDir: string) => Promise<void>;
 }
 
@@ -59,7 +61,8 @@ export async function settle(
 async function start(options: InstanceOptions, record: InstanceRecord) {
   const adopted = findProcess(flagOf(options, record), markOf(record));
   const running = adopted ?? (await spawnDaemon(options, record));
-  const started: InstanceRecord = { ...record, power: "on", process: running };
+  const { node, entry } = options.daemon;
+  const started: InstanceRecord = { ...record, power: "on", process: running, program: { node, entry } };
   await writeRecord(options.registryDir, started);
   return { record: started, spawned: adopted === null };
 }
@@ -84,10 +87,14 @@ async function turnOn(options: InstanceOptions, record: InstanceRecord): Promise
   await start(options, starting);
 }
 
-async function turnOff(options: InstanceOptions, record: InstanceRecord, hard: boolean): Promise<InstanceRecord> {
-  // A start that was never finished may have left a process that no record names.
+/** Null when none runs. A start that was never finished may have left a process that no record names. */
+export function processOfInstance(options: InstanceOptions, record: InstanceRecord): ProcessId | null {
   const unrecorded = record.power === "starting" ? findProcess(flagOf(options, record), markOf(record)) : null;
-  const off: InstanceRecord = { ...record, power: "off", process: unrecorded ?? record.process };
+  return unrecorded ?? (record.process !== null && isAlive(record.process) ? record.process : null);
+}
+
+async function turnOff(options: InstanceOptions, record: InstanceRecord, hard: boolean): Promise<InstanceRecord> {
+  const off: InstanceRecord = { ...record, power: "off", process: processOfInstance(options, record) ?? record.process };
   await writeRecord(options.registryDir, off);
   if (off.process === null) return off;
   signalProcess(off.process, hard ? "SIGKILL" : "SIGTERM");
@@ -131,6 +138,8 @@ const passedVariables: readonly string[] = [
   ...["HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY", "NO_PROXY"].flatMap((name) => [name, name.toLowerCase()]),
   ...["SSL_CERT_FILE", "SSL_CERT_DIR", "NODE_EXTRA_CA_CERTS"],
   "NODE_COMPILE_CACHE",
+  // For agents, which a member may start.
+  "AETHER_VM_NETWORK",
 ];
 
 /** A session of its own, so that Ctrl-C in the operator's terminal does not reach it. */
@@ -157,7 +166,7 @@ async function spawnDaemon(options: InstanceOptions, record: InstanceRecord): Pr
             AETHER_JOIN: agentsJoin.join(","),
             AETHER_TOKEN_FILE: configOf(options, record.name),
             AETHER_NODE_NAME: record.name,
-            AETHER_VM_NETWORK: process.env["AETHER_VM_NETWORK"],
+            [memberRegistryVariable]: options.memberRegistryDir,
           }),
         },
       },

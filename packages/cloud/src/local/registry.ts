@@ -24,6 +24,8 @@ export interface InstanceRecord {
   readonly power: "starting" | "on" | "off" | "deleting";
   /** The newest process; null until the first spawn was recorded. */
   readonly process: ProcessId | null;
+  /** What it was last started with. Releases up to 0.2.0 do not write it. */
+  readonly program?: { readonly node: string; readonly entry: string };
 }
 
 /** A record that cannot be read as one; nothing is concluded from it. */

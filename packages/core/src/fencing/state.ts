@@ -1,7 +1,9 @@
 /** How a node is fenced: what an operator has declared, or the defaults. */
-import { agents } from "../agent/state.ts";
+import { tokenIdOf } from "../agent-protocol/token.ts";
+import { agents, isJudged, isMemberName, standingOf } from "../agent/state.ts";
 import { theCluster } from "../cluster/state.ts";
 import { instances } from "../instance/state.ts";
+import { parseAddress } from "../kernel/address.ts";
 import type { Table, World } from "../kernel/world.ts";
 import { members } from "../node/state.ts";
 import type { Fencing, FencingEvent } from "./events.ts";
@@ -32,9 +34,15 @@ function defaultLevels(world: World, node: string): readonly Level[] {
   return levels;
 }
 
-/** Whether the cluster's provider can switch it off. */
+/** Whether the cluster's provider can switch off the box that does the node's work. The local switch checks the agent's key itself. */
 export function isProvided(world: World, node: string): boolean {
-  if (world.get(members, node) === undefined && world.get(agents, node)?.row.managed !== true) return false;
-  const provider = theCluster(world)?.row.provider;
-  return provider === "local" || (provider !== "hosts" && world.get(instances, node) !== undefined);
+  const [member, agent, machine] = [world.get(members, node)?.row, world.get(agents, node)?.row, world.get(instances, node)?.row];
+  if (theCluster(world)?.row.provider === "local")
+    return member !== undefined || (agent !== undefined && isJudged(agent) && (agent.managed || isMemberName(node)));
+  if (machine === undefined || machine.id === null) return false;
+  if (machine.agent !== undefined) return agent?.token === tokenIdOf(machine.agent.hash);
+  if (member === undefined) return false;
+  // An operator can join any box under a member's name.
+  const mayWork = agent !== undefined && (standingOf(agent) === "active" || world.countBy("placement", "node", node) > 0);
+  return !mayWork || agent.address === parseAddress(machine.address ?? member.address ?? "")?.host;
 }

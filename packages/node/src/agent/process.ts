@@ -67,6 +67,13 @@ export class AgentProcess {
     this.#stopping.abort();
   }
 
+  /** Except on a node that is being shut down: there the member goes first, and the agent still has to end its work. */
+  endWithMember(): void {
+    if (this.#stopping.signal.aborted || this.#control({ t: "status" }).duty === "shutting-down") return;
+    this.#host.log.warn("member-died", { next: "the agent ends with it; aether cluster start brings both back" });
+    this.stop();
+  }
+
   async #join(settings: JoinSettings): Promise<AgentIdentity | JoinRefusal> {
     const { log } = this.#host;
     log.info("joining", { members: settings.addresses.join(",") });

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { access } from "node:fs/promises";
 import { isIP } from "node:net";
 import { parseArgs } from "node:util";
+import { memberRegistryVariable, watchMember } from "@aether/cloud/local/member-watch";
 import { decodeText } from "@aether/core/text/decode-text";
 import { systemFolder, type AgentFolder } from "../agent/folder.ts";
 import { AgentFault } from "../agent/host.ts";
@@ -77,6 +78,8 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv): Promise<Ex
     addresses,
   );
   for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => agent.stop());
+  const [registry, name = ""] = [given(env[memberRegistryVariable]), env["AETHER_NODE_NAME"]];
+  if (registry !== undefined) watchMember(registry, name, () => agent.endWithMember());
   const outcome = await agent.run(() => joinSettings(folder, addresses, env));
   if (typeof outcome !== "string") return refuse(outcome, exitCodes.notEnrolled);
   log.info("ended", { why: outcome });

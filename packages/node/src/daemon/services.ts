@@ -17,6 +17,7 @@ import { handOver } from "../controllers/handover.ts";
 import { startControllers, type ControllerPorts } from "../controllers/list.ts";
 import type { Runner } from "../runner/runner.ts";
 import { startOwnAddress } from "../controllers/own-address.ts";
+import { makeSwitches } from "../fencing/switches.ts";
 import { sign } from "../identity/signing.ts";
 import { startPeerRounds } from "../controllers/peer-rounds.ts";
 import type { RunningMember } from "../member/member.ts";
@@ -279,7 +280,7 @@ function controllersOf(
   const { configuration, settings, dialAt } = d;
   const { cluster, node } = d.configuration;
   return startControllers({
-    openSwitch: (_node, { type }) => Promise.reject(new Error(`there is no driver for ${type}`)),
+    ...makeSwitches({ configuration, store: member.store, dialAt, now: d.clock.now }),
     ...ports,
     registry,
     cluster,

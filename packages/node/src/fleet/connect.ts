@@ -30,26 +30,52 @@ export interface ConnectParts extends CloudRequest {
   readonly dialAt: (address: string) => string;
 }
 
+export interface OpenProvider {
+  readonly provider: CloudProvider;
+  readonly settings: CloudSettings;
+  readonly secrets: Secrets;
+  readonly pace: number;
+  readonly close: () => Promise<void>;
+}
+
 /** Or why this member cannot make machines, in words that tell no secret. */
 export async function connectCloud(p: ConnectParts): Promise<CloudConnection | { readonly why: string }> {
-  const settings = cloudSettingsOf(p.machines);
+  const opened = await openProvider(p.machines, p.configuration);
+  if ("why" in opened) return opened;
+  const { provider, settings, secrets, pace, close } = opened;
+  try {
+    return { ...cloudOf(p, settings, provider, withJoinVersion(await joinsOf(p, settings, secrets), p.world), pace), close };
+  } catch (error) {
+    await close();
+    return refusalOf(error);
+  }
+}
+
+/** `machines`: the configuration in the cluster's row. */
+export async function openProvider(
+  machines: unknown,
+  { cluster, fleet }: NodeFile,
+): Promise<OpenProvider | { readonly why: string }> {
+  const settings = cloudSettingsOf(machines);
   if (settings === null) return { why: "the cluster's configuration in the log does not say which machines it is to have" };
-  const secrets = await readSecrets(p.configuration.fleet);
+  const secrets = await readSecrets(fleet);
   if ("why" in secrets) return secrets;
-  const { cluster } = p.configuration;
   const env = { ...process.env, ...(secrets.providerEnv === null ? {} : reveal(secrets.providerEnv)) };
   trustSystemAuthorities();
   const seams = processSeams(env);
   try {
     const issuer = edgeIssuer(() => deriveCa(reveal(secrets.clusterSecret), cluster.name));
     const provider = providerOf({ settings, cluster: cluster.name, env, seams, issuer });
-    const joins = withJoinVersion(await joinsOf(p, settings, secrets), p.world);
-    return { ...cloudOf(p, settings, provider, joins, paceOf(env)), close: seams.close };
+    return { provider, settings, secrets, pace: paceOf(env), close: seams.close };
   } catch (error) {
     await seams.close();
-    if (error instanceof CloudFailure || error instanceof RangeError) return { why: error.message };
-    throw error;
+    return refusalOf(error);
   }
+}
+
+function refusalOf(error: unknown): { readonly why: string } {
+  if (error instanceof CloudFailure || error instanceof RangeError) return { why: error.message };
+  throw error;
 }
 
 interface Secrets {

@@ -20,6 +20,8 @@ type Place = Pick<Task, "id" | "folder">;
 interface Launch extends Confinement {
   readonly boot: string;
   readonly shim: ProcessId | null;
+  /** The value of AETHER_MARK in a task without cgroups. */
+  readonly mark?: string;
 }
 
 const lookMs = { running: 500, ending: 10 };
@@ -64,7 +66,7 @@ export class Launcher {
     child.stdin.on("error", () => undefined);
     try {
       const shim = processOf(child.pid ?? 0);
-      const launch: Launch = { ...confinement, boot: bootId(), shim: shim && { pid: shim.pid, start: shim.start } };
+      const launch: Launch = { ...confinement, mark, boot: bootId(), shim: shim && { pid: shim.pid, start: shim.start } };
       writeFileSync(join(folder, "launch.new"), JSON.stringify(launch));
       renameSync(join(folder, "launch.new"), join(folder, "launch.json"));
       child.stdin.end(startScript({ ...program, environment }, folder, confinement.cgroups));
@@ -147,14 +149,14 @@ export class Launcher {
 }
 
 /** One of an earlier boot names no process and no cgroup. */
-function launchOf({ folder }: Place): Launch {
+export function launchOf({ folder }: Place): Launch {
   const [boot, text] = [bootId(), textIn(join(folder, "launch.json"))];
   return text.includes(`"boot":"${boot}"`)
     ? (JSON.parse(text) as Launch)
     : { boot, shim: null, cgroups: [], shimCgroup: "", unenforced: [] };
 }
 
-const leaderOf = ({ folder }: Place): ProcessId | null => parseProcess(textIn(join(folder, "pid")));
+export const leaderOf = ({ folder }: Place): ProcessId | null => parseProcess(textIn(join(folder, "pid")));
 
 const runs = (task: Place, { shim }: Launch): boolean =>
   shim !== null && (isAlive(leaderOf(task)) || (isAlive(shim) && !existsSync(join(task.folder, "exit"))));

@@ -107,7 +107,7 @@ export class FleetWorld {
     if (isRejection(decision)) return { ok: false, rejection: decision, leader: this.leader };
     if (decision.events.length > 0) this.world.apply(decision.events, { at: this.vendor.clock.now(), actor: as });
     const { index } = this.world;
-    return { ok: true, index, version: 1, changed: decision.events.length > 0, replayed: false };
+    return { ok: true, index, version: 1, changed: decision.events.length > 0, replayed: false, answer: decision.answer };
   }
 
   /** Taken while member `id` leads. */

@@ -1,0 +1,17 @@
+/** The daemon's power switches. A driver is loaded when a level first needs it. */
+import type { OpenSwitch, ResolveSecret } from "./power-switch.ts";
+import { MemberProvider, type MemberParts } from "./provider-switch.ts";
+
+export function makeSwitches(p: MemberParts): { readonly openSwitch: OpenSwitch; readonly resolveSecret: ResolveSecret } {
+  const provider = new MemberProvider(p);
+  const { resolveSecret } = provider;
+  const openSwitch: OpenSwitch = async (node, level, signal) => {
+    switch (level.type) {
+      case "provider":
+        return provider.openSwitch(node, signal);
+      default:
+        throw new Error(`there is no driver for ${level.type}`);
+    }
+  };
+  return { openSwitch, resolveSecret };
+}
