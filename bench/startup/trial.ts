@@ -2,6 +2,7 @@
 import { execSync } from "node:child_process";
 import { join } from "node:path";
 import { MiB } from "@aether/core/workload-spec/testing/specs";
+import { pidFile } from "@aether/node/agent/runtime/container/podman";
 import { textIn } from "@aether/node/agent/telemetry/reading";
 import { startTimes, type Trial } from "./start-times.ts";
 
@@ -26,7 +27,7 @@ const trials: Readonly<Record<string, Omit<Trial, "rounds" | "withinMs">>> = {
     lookMs: 500,
     template: { kind: "container", resources, image: { digest: `sha256:${"a".repeat(64)}`, name: "image.tar" } },
     fetch: () => join(images, "image.tar"),
-    kill: (_, folder) => void process.kill(Number.parseInt(textIn(join(folder, "container.pid"))), "SIGKILL"),
+    kill: (_, folder) => void process.kill(Number.parseInt(textIn(pidFile({ folder }))), "SIGKILL"),
     beforeHand: (id) => {
       execSync(`podman rm --all && mkdir /sys/fs/cgroup/${id}`);
       return ["sh", "-c", `echo 0 >/sys/fs/cgroup/${id}/cgroup.procs; exec "$@"`, "sh"];

@@ -10,6 +10,8 @@ export const relayMs = 1_000;
 export const leaseMs = 15_000;
 /** K: how long an agent may take to end its singletons. */
 export const stopMs = 10_000;
+/** When the grace of a singleton ends at the latest. The rest of K is for killing. */
+export const killAfterMs = stopMs - 3_000;
 /** ρ: how much faster or slower than real time a clock may run. */
 export const drift = 0.01;
 /** W: after so long on the leader's clock, the lease has run out and the work has ended on the slowest agent's. */

@@ -3,6 +3,7 @@ import type { Profile } from "../agent-token/profile.ts";
 import type { NounView } from "../kernel/view.ts";
 import type { Duty } from "../node/transitions.ts";
 import { ReportAgent } from "./commands.ts";
+import type { Report } from "./events.ts";
 import type { AgentRow } from "./state.ts";
 
 export interface OwnView extends Profile {
@@ -13,6 +14,8 @@ export interface OwnView extends Profile {
   readonly since: number;
   /** The boot that gets the lease. */
   readonly boot: string | null;
+  /** As the cluster has recorded it. A fence may rely on it. */
+  readonly watchdog?: Report["watchdog"];
 }
 
 export const agentView: NounView<AgentRow> = {
@@ -23,6 +26,7 @@ export const agentView: NounView<AgentRow> = {
     carries: duty === "joining" || duty === "on-duty" || evacuating,
     since: since.index,
     boot: report?.stamp.boot ?? null,
+    ...(report?.state.watchdog && { watchdog: report.state.watchdog }),
   }),
   receipt: ReportAgent.type,
 };

@@ -101,7 +101,7 @@ export class Agent {
   report(): void {
     const { identity, view } = this.#stored;
     if (this.#uplink.member === null || compareEpochs(view.epoch, this.#sessionEpoch) < 0) return;
-    const { running = [], states = {} } = this.#p.work?.observe() ?? {};
+    const { running = [], states = {}, watchdog } = this.#p.work?.observe() ?? {};
     const isInView = (thing: string): boolean => Object.hasOwn(view.things, thing);
     const ofView = Object.fromEntries(Object.entries(states).filter(([thing]) => isInView(thing)));
     const isPartial = !this.orders.settled && !this.#receipts.isComplete(view.epoch.generation, Object.keys(ofView));
@@ -113,6 +113,7 @@ export class Agent {
       refused: named(view.refused),
       obeys: this.orders.carries ? null : (ownView(view, identity.name)?.since ?? null),
       ...(isPartial ? { partial: true } : {}),
+      ...(watchdog && { watchdog }),
     };
     const frame = this.#receipts.next(view.epoch, { ...ofView, [`agent/${identity.name}`]: own });
     if (frame !== null) this.#uplink.send(frame);

@@ -6,6 +6,8 @@ export interface AgentHost {
   readonly version: string;
   /** The IP address at which workloads answer, if a person has named one. */
   readonly workloadHost?: string | undefined;
+  /** "off", "auto", or the path of a device. */
+  readonly watchdog?: string;
   readonly log: AgentPorts["log"];
   /** Its lines from an index on, or with null the newest. */
   readonly readLog: (from: number | null, limit: number) => readonly { readonly index: number; readonly line: string }[];

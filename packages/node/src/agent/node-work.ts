@@ -9,6 +9,7 @@ import type { ArtifactCache } from "./artifact-cache.ts";
 import { Meter } from "./bid/meter.ts";
 import { Needs, probeNeed } from "./bid/needs.ts";
 import { conditionOf, reservedIn } from "./bid/offer.ts";
+import { Deadman } from "./deadman/deadman.ts";
 import type { AgentFolder } from "./folder.ts";
 import type { AgentPorts, Orders, Work } from "./ports.ts";
 import { checkHealth } from "./resources/health-check.ts";
@@ -34,6 +35,8 @@ export interface NodeWorkOptions extends Pick<AgentPorts, "boot" | "clock" | "lo
   /** The IP address at which workloads answer. */
   readonly address: () => Promise<string>;
   readonly sensors: () => Pick<Telemetry, "temperatures" | "wear">;
+  /** "auto", or the path of a device. Default: "off". */
+  readonly watchdog?: string | undefined;
   readonly onChange: () => void;
 }
 
@@ -51,6 +54,7 @@ export class NodeWork implements Work {
   readonly #needs: Needs;
   readonly #meter: Meter;
   readonly #resources: Resources;
+  readonly #deadman: Deadman;
   readonly #supervisor: Supervisor;
   #view = emptyView;
   #change: NodeJS.Immediate | undefined;
@@ -59,7 +63,9 @@ export class NodeWork implements Work {
   /** Hold the folder's lock. */
   static async open(o: NodeWorkOptions): Promise<NodeWork> {
     const [store, runtimes] = [new TaskStore(o.folder), new Runtimes(o.folder.path)];
-    const work = new NodeWork(o, store, runtimes, await store.load((id) => runtimes.launcher.remove(store.placeOf(id))));
+    const stored = await store.load((id) => runtimes.launcher.remove(store.placeOf(id)));
+    const work = new NodeWork(o, store, runtimes, stored);
+    await work.#deadman.open(stored.leaseUntil);
     for (const { id, ports } of work.#supervisor.tasks)
       for (const port of Object.values(ports)) await work.#resources.ports.claim(id, port);
     const measure = (): Promise<void> => work.#meter.measure(work.#supervisor.tasks, work.#view);
@@ -84,8 +90,17 @@ export class NodeWork implements Work {
       fetchArtifact: (digest, signal) => o.artifacts.fetch(digest, signal),
       lackOf: (need) => this.#needs.lackOf(need),
     });
+    this.#deadman = new Deadman({
+      ...o,
+      dataDir: o.folder.path,
+      setting: o.watchdog ?? "off",
+      launcher: runtimes.launcher,
+      supervisor: () => this.#supervisor,
+    });
+    runtimes.launcher.guardOf = this.#deadman.guardOf;
     const ports: WorkPorts = {
       ...o,
+      deadman: this.#deadman,
       store,
       resources: this.#resources,
       runtimeOf: runtimes.of,
@@ -100,13 +115,14 @@ export class NodeWork implements Work {
 
   obey(orders: Orders): void {
     this.#view = orders.view;
-    this.#supervisor.obey(orders);
+    const leaseCounts = this.#deadman.renew(orders.leaseUntil, ownView(orders.view, this.#o.node)?.watchdog);
+    this.#supervisor.obey(leaseCounts ? orders : { ...orders, leaseUntil: 0 });
     if (!orders.settled) return;
     const needed = [...assignmentsOf(orders.view), ...this.#supervisor.tasks].flatMap(({ template }) => artifactsOf(template));
     this.#o.artifacts.keepOnly(needed.map(({ digest }) => digest));
   }
 
-  observe: Work["observe"] = () => this.#supervisor.observe();
+  observe: Work["observe"] = () => ({ ...this.#supervisor.observe(), ...this.#deadman.report });
 
   async bid(announcement: Announcement, withinMs: number): Promise<BidAnswer> {
     if (announcement.v !== bidVersion) throw new Error(`this agent bids by version ${bidVersion} of the formula`);
@@ -140,6 +156,7 @@ export class NodeWork implements Work {
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.race([this.#supervisor.close(), sleep(closeMs, undefined, { ref: false })]);
+    await this.#deadman.close();
     for (const { id } of this.#supervisor.tasks) this.#resources.ports.release(id);
   }
 

@@ -1,5 +1,6 @@
 /** What an agent keeps, and what it needs of its machine. The process and the simulator differ only in these. */
 import type { Link } from "@aether/core/agent-protocol/frames";
+import type { Report } from "@aether/core/agent/events";
 import type { Epoch } from "@aether/core/kernel/view";
 
 /** Who the agent is. Its private key is the dialler's. */
@@ -36,7 +37,7 @@ export interface Orders {
   readonly settled: boolean;
   /**
    * Singletons may start and run until this time of the agent's clock, and must have ended `stopMs` later.
-   * 0 is no news: this process has had no lease, and one that an earlier process of this boot passed on still counts.
+   * 0 is no news: this process has had no lease, and one that an earlier process of this boot passed on still keeps them running.
    */
   readonly leaseUntil: number;
 }
@@ -45,7 +46,10 @@ export interface Orders {
 export interface Work {
   obey(orders: Orders): void;
   /** Things ("noun/id") that run or are being started, and the newest state of each thing that has receipts. */
-  observe(): { readonly running: readonly string[]; readonly states: Readonly<Record<string, unknown>> };
+  observe(): Pick<Report, "watchdog"> & {
+    readonly running: readonly string[];
+    readonly states: Readonly<Record<string, unknown>>;
+  };
 }
 
 export interface AgentClock {

@@ -141,12 +141,13 @@ export class AgentProcess {
 
   /** `agent` is first called after the first orders. */
   #openWork(node: string, key: string, boot: string, agent: () => Agent): Promise<NodeWork> {
-    const { log, workloadHost } = this.#host;
+    const { log, workloadHost, watchdog } = this.#host;
     return NodeWork.open({
       node,
       key,
       boot,
       log,
+      watchdog,
       clock: this.#clock,
       folder: this.#folder,
       artifacts: new ArtifactCache(this.#folder.path, () => ({ key, ...agent().access })),

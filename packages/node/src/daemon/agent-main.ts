@@ -37,6 +37,8 @@ Environment:
   AETHER_WORKLOAD_USER
                       the user of processes that name none; default: the
                       agent's own. Aether's systemd units set it to nobody
+  AETHER_WATCHDOG     the watchdog that is armed while singletons run: a device,
+                      auto or off; default: off. Aether's systemd units set auto
 
 Exit codes:
     0   stopped on request, or the node has left
@@ -72,8 +74,11 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv): Promise<Ex
   const workloadHost = given(env["AETHER_WORKLOAD_HOST"]);
   if (workloadHost !== undefined && (isIP(workloadHost) === 0 || workloadHost.includes("%")))
     throw new AgentFault("configuration", "AETHER_WORKLOAD_HOST is no IP address", "name one of this box, such as 10.0.0.7");
+  const watchdog = given(env["AETHER_WATCHDOG"]) ?? "off";
+  if (!/^(?:off$|auto$|\/)/.test(watchdog))
+    throw new AgentFault("configuration", "AETHER_WATCHDOG names no watchdog", "use auto, off, or a path such as /dev/watchdog0");
   const agent = new AgentProcess(
-    { version, log, workloadHost, readLog: (from, limit) => tail.read(from, limit) },
+    { version, log, workloadHost, watchdog, readLog: (from, limit) => tail.read(from, limit) },
     folder,
     addresses,
   );

@@ -9,40 +9,24 @@ import type { Assignment } from "@aether/core/placement/assignment";
 import type { PlacementReport } from "@aether/core/placement/report";
 import type { Template } from "@aether/core/workload-spec/spec";
 import { MiB } from "@aether/core/workload-spec/testing/specs";
-import { bootClock } from "../agent/boot-clock.ts";
-import { NodeWork } from "../agent/node-work.ts";
-import { addressTowards } from "../agent/resources/addresses.ts";
+import type { NodeWork } from "../agent/node-work.ts";
 import { Launcher } from "../agent/runtime/launcher.ts";
-import { bootId } from "../agent/runtime/processes.ts";
 import { assignmentOf } from "../agent/runtime/testing/task.ts";
 import { textIn } from "../agent/telemetry/reading.ts";
-import { emptyView } from "../agent/view.ts";
-import { agentFolder, endWorkIn } from "../configuration/agent-folder.ts";
+import { endWorkIn } from "../configuration/agent-folder.ts";
+import { clock, openWork, order } from "./testing/open-work.ts";
 
 const id = "web.0.aa";
-const clock = bootClock();
 const never = { when: "never", attempts: null, delayMs: 0, delayMaxMs: 0 } as const;
 const health = { intervalMs: 100, timeoutMs: 10_000, graceMs: 20_000, failures: 1 };
 let dataDir: string;
 let work: NodeWork;
 
 async function openAgent(): Promise<void> {
-  work = await NodeWork.open({
-    node: "box",
-    key: "key",
-    boot: bootId(),
-    clock,
-    log: { info: () => undefined, warn: () => undefined },
-    folder: agentFolder(dataDir),
-    artifacts: { fetch: () => Promise.resolve(join(dataDir, "cached")), keepOnly: () => undefined },
-    address: () => addressTowards(["127.0.0.1:1"]),
-    sensors: () => ({ temperatures: "unknown", wear: "unknown" }),
-    onChange: () => undefined,
-  });
+  work = await openWork(dataDir);
 }
 
-const show = (things: Record<string, unknown>, leaseUntil = 0): void =>
-  work.obey({ view: { ...emptyView, things }, carries: true, settled: true, leaseUntil });
+const show = (things: Record<string, unknown>, leaseUntil = 0): void => order(work, things, leaseUntil);
 const placed = (script: string, template: Partial<Template> = {}, changes: Partial<Assignment> = {}) => ({
   [`placement/${id}`]: assignmentOf(
     {

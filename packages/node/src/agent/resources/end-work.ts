@@ -1,6 +1,7 @@
 /** Ends the workloads in a data folder whose agent does not run. Volumes stay. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { DeadmanProcess } from "../deadman/deadman-process.ts";
 import type { AgentFolder } from "../folder.ts";
 import { endService } from "../runtime/cgroups.ts";
 import { Runtimes } from "../runtime/list.ts";
@@ -27,6 +28,7 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
   const ends = records.map((record) => end(record));
   await Promise.allSettled(ends);
   await Promise.all(records.map(({ id }) => kill(id)));
+  await new DeadmanProcess(folder.path).dismiss();
   endService(folder.path);
   await Promise.all(ends);
   if (how !== "halt") for (const path of [store.path, join(folder.path, "artifacts")].filter(existsSync)) await removeTree(path);

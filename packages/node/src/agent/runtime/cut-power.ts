@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { namesIn, textIn } from "../telemetry/reading.ts";
 import { endService, killAll, pidsIn } from "./cgroups.ts";
-import { containerName } from "./container/podman.ts";
+import { containerName, pidFile } from "./container/podman.ts";
 import { Launcher, launchOf, leaderOf } from "./launcher.ts";
 import { isAlive, processOf, sendSignal, type ProcessStat } from "./processes.ts";
 
@@ -19,7 +19,7 @@ export const allProcesses = (): readonly ProcessStat[] =>
 export function workIn(dataDir: string): { readonly processes: readonly ProcessStat[]; readonly unconfined: number } {
   const [all, tasks] = [allProcesses(), tasksIn(dataDir)];
   const unconfined = tasks.filter(({ cgroups }) => cgroups.length === 0);
-  const marks = new Set(unconfined.flatMap(({ mark = "" }) => (mark === "" ? [] : [`AETHER_MARK=${mark}`])));
+  const marks = new Set(unconfined.flatMap(({ mark }) => (mark === "" ? [] : [`AETHER_MARK=${mark}`])));
   const isMarked = (pid: number): boolean => marks.size > 0 && wordsOf(pid, "environ").some((line) => marks.has(line));
   // Only a living leader shows that its session's number has not been recycled.
   const sessions = new Set(tasks.flatMap((task) => [task.shim, leaderOf(task)].filter(isAlive).map((leader) => leader?.pid)));
@@ -73,6 +73,6 @@ function tasksIn(dataDir: string) {
 
 /** A container's first process is the child of a conmon, which has left podman's session. */
 function containerOf(task: { readonly id: string; readonly folder: string }): readonly number[] {
-  const first = processOf(Number(textIn(join(task.folder, "container.pid"))));
+  const first = processOf(Number(textIn(pidFile(task))));
   return first !== null && wordsOf(first.parent, "cmdline").includes(containerName(task)) ? [first.pid] : [];
 }

@@ -10,6 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Exit } from "@aether/core/placement/report";
 import { textIn } from "../telemetry/reading.ts";
 import { confine, killAll, pidsIn, removeCgroup, sawOom, type Confinement, type Limits } from "./cgroups.ts";
+import { Uncovered, uncoveredLine, type GuardOf, type Whereabouts } from "./guard.ts";
 import { bootId, isAlive, maskedDescriptors, parseProcess, processOf, signalGroup, type ProcessId } from "./processes.ts";
 import type { Observation, Task } from "./runtime.ts";
 import { shimScript, startScript, systemPath, type Program } from "./shim.ts";
@@ -21,7 +22,7 @@ interface Launch extends Confinement {
   readonly boot: string;
   readonly shim: ProcessId | null;
   /** The value of AETHER_MARK in a task without cgroups. */
-  readonly mark?: string;
+  readonly mark: string;
 }
 
 const lookMs = { running: 500, ending: 10 };
@@ -31,6 +32,8 @@ const tmpfsMagic = 0x01_02_19_94;
 
 export class Launcher {
   readonly #dataDir: string;
+  /** An agent sets it before its first start. */
+  guardOf: GuardOf = async () => null;
   readonly #watches = new Map<string, { readonly exited: Promise<Exit>; readonly look: () => void }>();
 
   constructor(dataDir: string) {
@@ -41,6 +44,7 @@ export class Launcher {
   async start(task: Place, program: Program & { readonly limits: Limits | null }): Promise<void> {
     if ((await this.observe(task)).state === "running") return;
     const { id, folder } = task;
+    const guard = await this.guardOf(id);
     launchOf(task).cgroups.forEach(removeCgroup);
     for (const file of ["pid", "exit", "stopping"]) rmSync(join(folder, file), { force: true });
     // The shim overwrites this, which works on a full disk too.
@@ -49,7 +53,16 @@ export class Launcher {
     // Without a cgroup, a variable finds the children that have left the process group. podman has no limits, and helpers that must stay.
     const mark = confinement.cgroups.length === 0 && program.limits !== null ? randomUUID() : "";
     const environment = { ...program.environment, ...(mark !== "" && { AETHER_MARK: mark }) };
-    const args = ["-c", shimScript, `aether-shim ${id}`, confinement.cgroups[0] ?? "", confinement.shimCgroup, mark];
+    const gate = guard?.gate({ ...confinement, mark });
+    const args = [
+      "-c",
+      shimScript,
+      `aether-shim ${id}`,
+      confinement.cgroups[0] ?? "",
+      confinement.shimCgroup,
+      mark,
+      guard?.endedFile ?? "",
+    ];
     const env = { PATH: `${systemPath}:${process.env["PATH"] ?? "/bin"}` };
     const stdio: StdioOptions = ["pipe", "ignore", "pipe", ...maskedDescriptors()];
     const child = spawn("/bin/sh", args, { cwd: folder, env, detached: true, stdio }) as ChildProcessByStdio<
@@ -69,7 +82,8 @@ export class Launcher {
       const launch: Launch = { ...confinement, mark, boot: bootId(), shim: shim && { pid: shim.pid, start: shim.start } };
       writeFileSync(join(folder, "launch.new"), JSON.stringify(launch));
       renameSync(join(folder, "launch.new"), join(folder, "launch.json"));
-      child.stdin.end(startScript({ ...program, environment }, folder, confinement.cgroups));
+      child.stdin.end(startScript({ ...program, environment }, folder, confinement.cgroups, gate));
+      if ((await answer) === uncoveredLine) throw new Uncovered("it waits for the node's lease");
       if ((await answer) !== "started") throw new Error(`cannot start ${program.command[0]}: ${await answer}`);
     } finally {
       child.stdin.destroy();
@@ -116,19 +130,15 @@ export class Launcher {
   }
 
   /** A short private path in memory, for sockets and secrets. The call makes the folder. */
-  runFolder(task: Place): string {
-    const path = runPath(task);
-    mkdirSync(path, { recursive: true, mode: 0o700 });
-    const found = lstatSync(path);
-    if (found.isDirectory() && found.uid === process.getuid?.()) return path;
-    throw new Error(`${path} belongs to another user; remove it`);
+  runFolder = makeRunFolder;
+
+  /** The task's cgroups, that of version 2 first, and the pid and start time of its program while that runs. */
+  locate(task: Place): Whereabouts & { readonly pid: number | undefined; readonly start: number } {
+    const [{ cgroups, shim, mark }, leader] = [launchOf(task), leaderOf(task)];
+    return { cgroups, mark, pid: shim !== null && isAlive(leader) ? leader?.pid : undefined, start: leader?.start ?? 0 };
   }
 
-  /** The task's cgroups, that of version 2 first, and the pid of its program while that runs. */
-  locate(task: Place): { readonly cgroups: readonly string[]; readonly pid: number | undefined } {
-    const [{ cgroups, shim }, leader] = [launchOf(task), leaderOf(task)];
-    return { cgroups, pid: shim !== null && isAlive(leader) ? leader?.pid : undefined };
-  }
+  runs = (task: Place): boolean => runs(task, launchOf(task));
 
   #watch(task: Place, launch: Launch): Promise<Exit> {
     const known = this.#watches.get(task.folder);
@@ -153,7 +163,7 @@ export function launchOf({ folder }: Place): Launch {
   const [boot, text] = [bootId(), textIn(join(folder, "launch.json"))];
   return text.includes(`"boot":"${boot}"`)
     ? (JSON.parse(text) as Launch)
-    : { boot, shim: null, cgroups: [], shimCgroup: "", unenforced: [] };
+    : { boot, shim: null, mark: "", cgroups: [], shimCgroup: "", unenforced: [] };
 }
 
 export const leaderOf = ({ folder }: Place): ProcessId | null => parseProcess(textIn(join(folder, "pid")));
@@ -169,13 +179,28 @@ async function sweep({ folder }: Place, { cgroups, shim }: Launch): Promise<Exit
   }
   for (let waitedMs = 0; waitedMs < flushMs && isAlive(shim); waitedMs += lookMs.ending) await sleep(lookMs.ending);
   if (isAlive(shim)) signalGroup(shim, "SIGKILL");
-  const text = textIn(join(folder, "exit"));
-  const code = /^\d+\n$/.test(text) && Number(text) <= 255 ? Number(text) : null;
+  const told = Number(/^(\d+)(?: lease)?\n$/.exec(textIn(join(folder, "exit")))?.[1]);
+  const code = told <= 255 ? told : null;
   const [signal = null] = Object.entries(constants.signals).find(([, number]) => 128 + number === code) ?? [];
   return { code, signal, oom: code !== 0 && cgroups.some(sawOom) };
 }
 
-export function runPath({ folder }: Place): string {
+/** The shim notes that with the exit code, so it outlasts a boot whenever the code does. */
+export const endedWithoutLease = ({ folder }: Place): boolean => textIn(join(folder, "exit")).includes("lease");
+
+export function makeRunFolder(place: Pick<Place, "folder">): string {
+  const path = runPath(place);
+  mkdirSync(path, { recursive: true, mode: 0o700 });
+  if (isOwnFolder(path)) return path;
+  throw new Error(`${path} belongs to another user; remove it`);
+}
+
+export function isOwnFolder(path: string): boolean {
+  const found = lstatSync(path, { throwIfNoEntry: false });
+  return found?.isDirectory() === true && found.uid === process.getuid?.();
+}
+
+export function runPath({ folder }: Pick<Place, "folder">): string {
   const hasRun = process.getuid?.() === 0 && existsSync("/run") && statfsSync("/run").type === tmpfsMagic;
   return join(hasRun ? "/run" : "/dev/shm", `aether-${hash("sha256", folder).slice(0, 16)}`);
 }

@@ -1,9 +1,11 @@
 /** A program of the node, run in a working folder of its own. */
 import { access, chmod, chown, constants, copyFile, mkdir, open, stat, symlink } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
+import { needsLease } from "@aether/core/workload-spec/lease";
 import { asAccount, handOver, homeOf, lackOfUser, volumePathOf } from "./account.ts";
 import { execute } from "./execution.ts";
 import type { Launcher } from "./launcher.ts";
+import { livesFunction } from "./processes.ts";
 import { removeTree } from "./remove-tree.ts";
 import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "./runtime.ts";
 import { systemPath, type Program } from "./shim.ts";
@@ -14,7 +16,7 @@ const folders = `${process.env["PATH"] ?? ""}:${systemPath}`.split(":").filter((
 const searchPath = [...new Set(folders), nodeFolder].join(":");
 
 /** Takes cgroups, "--" and a command. */
-const joinScript = 'while [ "$1" != -- ]; do echo 0 >"$1/cgroup.procs" || exit 125; shift; done; shift; umask 022; exec "$@"';
+const joinScript = 'while [ "$1" != -- ]; do echo 0 >"$1/cgroup.procs" || exit 125; shift; done; shift; umask 022';
 
 export class ProcessRuntime implements Runtime {
   readonly #launcher: Launcher;
@@ -71,8 +73,12 @@ export class ProcessRuntime implements Runtime {
   async exec(task: Task, inputs: Inputs, { command, terminal }: ExecRequest): Promise<Execution> {
     const words = command.length > 0 ? command : [(await lackOfProgram("/bin/bash")) === null ? "/bin/bash" : "/bin/sh"];
     const program = asAccount(task, programOf(task, inputs, words));
-    const joined = ["/bin/sh", "-c", joinScript, "sh", ...this.#launcher.locate(task).cgroups, "--", ...program.command];
-    return execute({ ...program, command: joined, terminal });
+    const { cgroups, mark, pid = 0, start } = this.#launcher.locate(task);
+    // What joins a singleton while that runs also ends with it.
+    const gate = needsLease(task.template) ? `(${livesFunction}; lives ${pid} ${start}) 2>/dev/null || exit 125` : ":";
+    const joined = ["/bin/sh", "-c", `${joinScript}; ${gate}; exec "$@"`, "sh", ...cgroups, "--", ...program.command];
+    const environment = { ...program.environment, ...(mark !== "" && { AETHER_MARK: mark }) };
+    return execute({ ...program, command: joined, environment, terminal });
   }
 }
 

@@ -63,3 +63,12 @@ export function maskedDescriptors(): readonly (number | "ignore")[] {
     inherited.includes(String(at + 3)) ? (devNull ??= openSync("/dev/null", "r")) : "ignore",
   );
 }
+
+/** {@link isAlive} for `sh`: `lives PID [START]`. It sets `state`, `parent` and `born`. A program's name may hold spaces and line breaks. */
+export const livesFunction = `lives() {
+  born= stat=
+  while read -r line; do stat=$line; done <"/proc/\${1:-0}/stat"
+  set -- "$2" \${stat##*) }
+  state=$2 parent=$3 born=\${21}
+  [ -n "$born" ] && [ "\${1:-$born}" = "$born" ] && { [ "$state" != Z ] || [ "\${19}" -gt 1 ]; }
+}`;

@@ -6,7 +6,7 @@ export const logBytesMax = 8 * 1024 * 1024;
 export const systemPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /**
- * Runs in the task's folder, with the workload's cgroup as $1, its own as $2, and the value of AETHER_MARK as $3; each may be empty.
+ * Runs in the task's folder, with the workload's cgroup as $1, its own as $2, AETHER_MARK as $3 and its `endedFile` as $4; each may be empty.
  * The workload is in the foreground, because `&` would make it ignore SIGINT. dd copies without buffering, and a full disk only loses lines.
  */
 export const shimScript = `exec 3>&2 2>/dev/null
@@ -16,6 +16,7 @@ trap : TERM HUP
   trap : TERM HUP
   setsid sh -s
   code=$?
+  [ ! -e "$4" ] || code="$code lease"
   if read -r pid rest <pid; then
     while [ -e stopping ] && kill -0 "-$pid"; do sleep 0.05; done
     kill -9 "-$pid"
@@ -41,7 +42,12 @@ export interface Program {
  * What the shim reads from its standard input, so the environment reaches neither the shim nor a command line. The braces keep half a
  * script from running. It answers with one line: "started", or why not.
  */
-export function startScript({ command, environment, cwd }: Program, folder: string, cgroups: readonly string[]): string {
+export function startScript(
+  { command, environment, cwd }: Program,
+  folder: string,
+  cgroups: readonly string[],
+  gate = "",
+): string {
   const variables = Object.entries(environment).map(([name, value]) => {
     if (!/^[A-Za-z_]\w*$/.test(name)) throw new Error(`${name} cannot name a variable; use letters, digits and _`);
     if (value.includes("\0")) throw new Error(`the variable ${name} holds a zero byte; pass it as a file`);
@@ -51,6 +57,7 @@ export function startScript({ command, environment, cwd }: Program, folder: stri
 set -e
 exec 2>&3 3>&-
 ${cgroups.map((cgroup) => `echo 0 >${quoted(`${cgroup}/cgroup.procs`)}`).join("\n")}
+${gate}
 echo 500 2>/dev/null >/proc/self/oom_score_adj || :
 cd ${quoted(cwd)}
 read -r stat </proc/self/stat

@@ -26,7 +26,7 @@ export interface TaskRecord {
   readonly readyAt: number | null;
 }
 
-/** What an earlier process has left. `leaseUntil` is 0 after a boot. */
+/** What an earlier process has left. `leaseUntil` is 0 after a boot. It keeps singletons running, and starts none. */
 export interface StoredWork {
   readonly records: readonly TaskRecord[];
   readonly leaseUntil: number;
@@ -52,6 +52,11 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     /** Frees all but record, log and volumes. */
     release(id: string): Promise<void>;
     deleteVolume(id: string, driver: VolumeOrder["driver"]): Promise<void>;
+  };
+  /** Knows, without the record, which runs were ended for lack of a lease. A start resets that. */
+  readonly deadman?: {
+    markEnded(task: Task): void;
+    hasEnded(task: Task): boolean;
   };
   readonly runtimeOf: (task: Task) => Promise<Runtime>;
   /** One health check: it rejects with the reason. `signal` ends it. */

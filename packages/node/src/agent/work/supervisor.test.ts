@@ -348,6 +348,16 @@ describe("a singleton", () => {
     expect(node.report()).toMatchObject({ phase: "running", restarts: 0 });
   });
 
+  it("does not start under the stored lease, because the node may have been fenced since", async () => {
+    await node.show(placed(template), { leaseUntil: leaseMs });
+    node.exit(137);
+    await node.restartAgent();
+    await pass(leaseMs / 2);
+    expect([node.starts, node.report()?.message]).toEqual([[0], "it waits for the node's lease"]);
+    await node.show(undefined, { leaseUntil: Date.now() + leaseMs });
+    expect(node.runs()).toBe(true);
+  });
+
   it("does not start when the lease ends while its start is being stored", async () => {
     node.disk = () => new Promise((resolve) => setTimeout(resolve, leaseMs));
     await node.show(placed(template), { leaseUntil: leaseMs });

@@ -23,6 +23,8 @@ export class Supervisor implements Work {
   #placements: ReadonlyMap<string, PlacementView> = new Map();
   #volumes: ReadonlyMap<string, VolumeOrder> = new Map();
   #leaseUntil: number;
+  /** Without the stored lease: the node may have been fenced since that was given. */
+  #ownLeaseUntil = 0;
   #cancelLeaseTimer: (() => void) | undefined;
   #isClosed = false;
 
@@ -31,6 +33,7 @@ export class Supervisor implements Work {
     starts: new Slots(startsMax),
     wanted: (id) => this.#wanted(id),
     leaseUntil: () => this.#leaseUntil,
+    startsUntil: (id) => this.startsUntil(id),
     isBlocked: (id, assignment) => this.#isBlocked(id, assignment),
     onReleased: () => this.#wakeWaiting(),
     onDeleted: (id) => this.#runners.delete(id),
@@ -50,6 +53,11 @@ export class Supervisor implements Work {
 
   recordOf(id: string): TaskRecord | undefined {
     return this.#runners.get(id)?.record;
+  }
+
+  /** Until when a run of this singleton may begin. */
+  startsUntil(id: string): number {
+    return typeof this.#wanted(id) === "string" ? 0 : this.#ownLeaseUntil;
   }
 
   obey(orders: Orders): void {
@@ -105,6 +113,7 @@ export class Supervisor implements Work {
   #takeLease(until: number): void {
     const { clock, store } = this.#p;
     this.#leaseUntil = Math.max(this.#leaseUntil, until);
+    this.#ownLeaseUntil = Math.max(this.#ownLeaseUntil, until);
     this.#cancelLeaseTimer?.();
     const hasSingleton = [...this.#placements.values(), ...this.tasks].some(
       (one) => "template" in one && needsLease(one.template),

@@ -1,10 +1,11 @@
 /** Takes one placement from its stored record to what is wanted, one step at a time. Each step can be repeated. */
 import { isDeepStrictEqual } from "node:util";
-import { stopMs } from "@aether/core/agent-protocol/times";
+import { killAfterMs } from "@aether/core/agent-protocol/times";
 import type { Assignment } from "@aether/core/placement/assignment";
 import type { Exit, PlacementReport } from "@aether/core/placement/report";
 import { isFinal } from "@aether/core/placement/transitions";
 import { needsLease } from "@aether/core/workload-spec/lease";
+import { Uncovered } from "../runtime/guard.ts";
 import type { Observation, Task } from "../runtime/runtime.ts";
 import { watchHealth } from "./health.ts";
 import type { StopCause, TaskRecord, WorkPorts } from "./ports.ts";
@@ -20,6 +21,7 @@ export interface Supervision {
   readonly starts: Slots;
   wanted(id: string): Wanted;
   leaseUntil(): number;
+  startsUntil(id: string): number;
   /** Whether another placement, or a deletion, still holds what this one must have alone. */
   isBlocked(id: string, assignment: Assignment): boolean;
   onReleased(): void;
@@ -27,8 +29,7 @@ export interface Supervision {
 }
 
 export const retryMs = 5_000;
-/** The part of `stopMs` that is kept for killing. */
-const killMs = 3_000;
+const uncoveredRetryMs = 1_000;
 const leaseLost: StopCause = { why: "interrupted", message: "the node's lease has run out" };
 
 export class TaskRunner {
@@ -106,7 +107,7 @@ export class TaskRunner {
     if (task === null || stage === "new") return this.#prepare(wanted);
     const { run, dueAt } = wanted;
     if (run !== task.run) return this.#save({ task: { ...task, run, dueAt }, restartsInRow: 0, startAt: 0 }, { run });
-    if (this.#lacksLease(task)) return this.#tell({ message: "it waits for the node's lease" });
+    if (this.#awaitsLease(task)) return this.#tell({ message: "it waits for the node's lease" });
     if (boot === this.#p.boot && startAt > this.#p.clock.now()) return this.#wakeAfter(startAt - this.#p.clock.now());
     return this.#node.starts.run(() => this.#start(task));
   }
@@ -136,7 +137,7 @@ export class TaskRunner {
   async #start(prepared: Task): Promise<void> {
     const { resources, boot, clock } = this.#p;
     const runtime = await this.#p.runtimeOf(prepared);
-    const mayStart = (): boolean => !this.#isClosed && typeof this.#wanted() !== "string" && !this.#lacksLease(prepared);
+    const mayStart = (): boolean => !this.#isClosed && typeof this.#wanted() !== "string" && !this.#awaitsLease(prepared);
     if (!mayStart()) return;
     try {
       const task = await resources.renew(prepared);
@@ -152,7 +153,9 @@ export class TaskRunner {
       await runtime.stop(prepared, 0);
       const message = reasonOf(error);
       const { exit } = this.#record.report;
-      if (exit === null) await this.#save({ stage: "idle" }, { phase: "refused", message });
+      if (error instanceof Uncovered) await this.#save({ stage: "idle", startAt: clock.now() + uncoveredRetryMs }, { message });
+      else if (isLaunched(this.#record) && this.#lacksLease(prepared)) await this.#judge(prepared, unknownExit, leaseLost);
+      else if (exit === null) await this.#save({ stage: "idle" }, { phase: "refused", message });
       else await this.#judge(prepared, exit, { why: "unhealthy", message });
     }
   }
@@ -160,7 +163,7 @@ export class TaskRunner {
   async #supervise(task: Task, wanted: Wanted): Promise<void> {
     const run = this.#run;
     if (run === null) return this.#adopt(task, await (await this.#p.runtimeOf(task)).observe(task));
-    if (run.exit !== undefined) return this.#judge(task, run.exit, null);
+    if (run.exit !== undefined) return this.#judge(task, run.exit, this.#deadmanCause(task));
     const cause = this.#record.cause ?? this.#causeToStop(task, wanted);
     if (cause !== null) {
       run.unwatch?.();
@@ -205,7 +208,15 @@ export class TaskRunner {
     if (task.type !== "job" && exit.code === 0)
       this.#record = { ...this.#record, cause: cause ?? this.#causeToStop(task, this.#wanted()) };
     const isInterrupted = task.type !== "job" && (hasBooted || isStale);
-    return this.#judge(task, exit, isInterrupted ? { why: "interrupted", message: "the node has restarted" } : null);
+    return this.#judge(
+      task,
+      exit,
+      isInterrupted ? { why: "interrupted", message: "the node has restarted" } : this.#deadmanCause(task),
+    );
+  }
+
+  #deadmanCause(task: Task): StopCause | null {
+    return this.#p.deadman?.hasEnded(task) === true ? leaseLost : null;
   }
 
   #watch(task: Task, exited: Promise<Exit>): void {
@@ -246,7 +257,8 @@ export class TaskRunner {
 
   async #stop(task: Task): Promise<void> {
     const runtime = await this.#p.runtimeOf(task);
-    const leftMs = this.#lacksLease(task) ? this.#node.leaseUntil() + stopMs - killMs - this.#p.clock.now() : Infinity;
+    if (this.#lacksLease(task)) this.#p.deadman?.markEnded(task);
+    const leftMs = this.#lacksLease(task) ? this.#node.leaseUntil() + killAfterMs - this.#p.clock.now() : Infinity;
     await runtime.stop(task, Math.max(0, Math.min(task.template.stop.graceMs, leftMs)));
   }
 
@@ -289,6 +301,10 @@ export class TaskRunner {
 
   #wanted(): Wanted {
     return this.#node.wanted(this.#record.id);
+  }
+
+  #awaitsLease({ id, template }: Task): boolean {
+    return needsLease(template) && this.#node.startsUntil(id) <= this.#p.clock.now();
   }
 
   #lacksLease({ template }: Task): boolean {

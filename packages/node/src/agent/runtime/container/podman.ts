@@ -2,7 +2,9 @@
 import { hash } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { isIPv6 } from "node:net";
+import { join } from "node:path";
 import type { Limits } from "../cgroups.ts";
+import { runPath } from "../launcher.ts";
 import type { Inputs, Task } from "../runtime.ts";
 import { runTool } from "../tool.ts";
 
@@ -11,6 +13,9 @@ export const podman = (...words: readonly string[]): Promise<string> => runTool(
 /** Agents on one computer share podman. */
 export const containerName = ({ id, folder }: Pick<Task, "id" | "folder">): string =>
   `aether-${id}-${hash("sha256", folder).slice(0, 6)}`;
+
+/** Names the container's first process. It is in memory, for the deadman. */
+export const pidFile = (task: Pick<Task, "folder">): string => join(runPath(task), "container.pid");
 
 /** Output, health checks, proxies and images are the agent's business. */
 export const commonOptions = ["--replace", "--log-driver=none", "--no-healthcheck", "--http-proxy=false", "--sdnotify=ignore"];

@@ -16,7 +16,7 @@ import { lastWords, obstacleOf, tolerate, toolEnvironment } from "../tool.ts";
 import { environmentOptions, removeSecrets } from "./environment.ts";
 import { Images, unusedMsMax } from "./images.ts";
 import { Networks } from "./networks.ts";
-import { commonOptions, containerName, limitOptions, podman, taskOptions } from "./podman.ts";
+import { commonOptions, containerName, limitOptions, pidFile, podman, taskOptions } from "./podman.ts";
 
 type Place = Pick<Task, "id" | "folder">;
 
@@ -133,6 +133,7 @@ export class ContainerRuntime implements Runtime {
 
   /** Resolves when the container has a process. */
   async #run(task: Place, limits: Limits, words: readonly string[]): Promise<void> {
+    this.#launcher.runFolder(task);
     await rm(pidFile(task), { force: true });
     const options = [`--name=${containerName(task)}`, `--pidfile=${pidFile(task)}`, ...commonOptions];
     const command = ["podman", "run", ...options, ...limitOptions(this.#hasLimits() ? limits : null), ...words];
@@ -184,7 +185,6 @@ export class ContainerRuntime implements Runtime {
   }
 }
 
-const pidFile = ({ folder }: Place): string => join(folder, "container.pid");
 const pidOf = (task: Place): number | null => Number(textIn(pidFile(task))) || null;
 const said = ({ folder }: Place): string => lastWords(textIn(join(folder, logName)).slice(-4_096));
 

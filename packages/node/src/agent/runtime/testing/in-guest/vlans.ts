@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { textIn } from "../../../telemetry/reading.ts";
+import { pidFile } from "../../container/podman.ts";
 import type { Task } from "../../runtime.ts";
 import { attachTap, removeTap, tenantBridge } from "../../vlan.ts";
 import { containers, launch, logOf, sh, taskNamed, untilMatch } from "./stage.ts";
 
-const inside = (task: Task): string => `nsenter -n -t ${textIn(`${task.folder}/container.pid`)}`;
+const inside = (task: Task): string => `nsenter -n -t ${textIn(pidFile(task))}`;
 const answers = (from: string, to: string): string => sh(`${from} ping -c 1 -W 60 ${to}`);
 const isSilent = (from: string, to: string): void => assert.match(sh(`${from} ping -c 1 -W 1 ${to} || :`), /100% packet loss/);
 

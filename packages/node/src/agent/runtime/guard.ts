@@ -1,0 +1,22 @@
+/** How the deadman takes part in a launch. */
+
+/** How to find all processes of a run: by cgroup, or else by the value of AETHER_MARK. */
+export interface Whereabouts {
+  readonly cgroups: readonly string[];
+  readonly mark: string;
+}
+
+export interface Guard {
+  /** Shell commands that run before the program. They may say {@link uncoveredLine} and exit. */
+  gate(whereabouts: Whereabouts): string;
+  /** Exists once the run is being ended for lack of a lease. */
+  readonly endedFile: string;
+}
+
+/** Null for a task that needs no lease. */
+export type GuardOf = (id: string) => Promise<Guard | null>;
+
+export const uncoveredLine = "uncovered";
+
+/** The program has not begun, and the start may be repeated. */
+export class Uncovered extends Error {}

@@ -1,0 +1,18 @@
+/** Asks a guest to shut down, for a caller that cannot speak on a Unix socket. */
+import { join } from "node:path";
+
+const keys = JSON.stringify({ action_type: "SendCtrlAltDel" });
+const requests = {
+  qemu: ["qmp", '{"execute":"qmp_capabilities"}\n{"execute":"system_powerdown"}\n'],
+  firecracker: [
+    "api",
+    `PUT /actions HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: ${keys.length}\r\n\r\n${keys}`,
+  ],
+} as const;
+
+const send = 'require("net").connect(process.argv[1]).resume().write(process.argv[2]); setTimeout(process.exit, 1000).unref()';
+
+export function powerButtonCommand(engine: keyof typeof requests, runFolder: string): readonly string[] {
+  const [socket, request] = requests[engine];
+  return [process.execPath, "-e", send, join(runFolder, socket), request];
+}

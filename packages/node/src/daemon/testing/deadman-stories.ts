@@ -1,0 +1,53 @@
+/** Runs in the guest of deadman-guest.ts. */
+import assert from "node:assert/strict";
+import { copyFileSync, mkdtempSync } from "node:fs";
+import { hostname } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { stopMs } from "@aether/core/agent-protocol/times";
+import { DeadmanProcess } from "../../agent/deadman/deadman-process.ts";
+import { pidFile } from "../../agent/runtime/container/podman.ts";
+import { isAlive, processOf, signalGroup } from "../../agent/runtime/processes.ts";
+import { assignmentOf } from "../../agent/runtime/testing/task.ts";
+import { textIn } from "../../agent/telemetry/reading.ts";
+import { clock, openWork, order } from "./open-work.ts";
+
+assert.equal(hostname(), "guest", "this arms a watchdog; use npm run deadman-guest");
+const [story, watchdog] = process.argv.slice(2);
+const dataDir = mkdtempSync("/var/tmp/agent-");
+const folder = join(dataDir, "tasks/db");
+const [work, deadman] = [await openWork(dataDir, watchdog), new DeadmanProcess(dataDir)];
+const state = (): string => textIn("/sys/class/watchdog/watchdog0/state").trim();
+const output = (): string => textIn(join(folder, "output.log"));
+
+async function until(holds: () => boolean): Promise<void> {
+  for (let tries = 0; tries < 2_000 && !holds() && !JSON.stringify(work.observe()).includes("refused"); tries++) await sleep(200);
+  assert.ok(holds(), JSON.stringify(work.observe()));
+}
+
+assert.deepEqual(work.observe().watchdog, watchdog === "off" ? undefined : { timeoutMs: 15_000, virtual: true });
+assert.equal(state(), "inactive");
+copyFileSync("/payload/image.tar", join(dataDir, "cached"));
+const assignment = assignmentOf({
+  singleton: true,
+  command: ["/bin/busybox", "sh", "-c", "trap 'echo asked' USR1; echo ready; while :; do /bin/busybox sleep 1; done"],
+  stop: { signal: "SIGUSR1", graceMs: 5_000 },
+  ...(story === "container" && { kind: "container", image: { digest: `sha256:${"a".repeat(64)}`, name: "image.tar" } }),
+});
+order(work, { "placement/db": assignment }, clock.now() + 600_000);
+await until(() => output().includes("ready"));
+assert.equal(state(), watchdog === "off" ? "inactive" : "active");
+await work.close();
+
+if (story === "killed") signalGroup(deadman.id, "SIGKILL");
+else {
+  const [first, guard, leaseUntil] = [processOf(Number(textIn(pidFile({ folder })))), deadman.id, clock.now()];
+  assert.ok(isAlive(first));
+  deadman.write("lease", `${leaseUntil} 0\n`);
+  await until(() => !isAlive(first));
+  const tookMs = clock.now() - leaseUntil;
+  await until(() => !isAlive(guard));
+  assert.deepEqual([output().includes("asked"), tookMs < stopMs, state()], [true, true, "inactive"]);
+  process.stdout.write(`a container of user ${process.getuid?.()} got its signal, and was killed ${tookMs} ms after the lease\n`);
+}
+process.exit(0);
