@@ -8,6 +8,7 @@ import { backupCommands } from "./backup/commands.ts";
 import { cloudCommands } from "./cloud/commands.ts";
 import { clusterCommands } from "./cluster/commands.ts";
 import { contextCommands } from "./context/commands.ts";
+import { fenceCommands } from "./fence/commands.ts";
 import { hostCommands } from "./hosts/commands.ts";
 import { logCommands } from "./log/commands.ts";
 import { nodeCommands } from "./node/commands.ts";
@@ -31,6 +32,7 @@ export const groups: readonly Group[] = [
   { path: ["context"], summary: "Which cluster the commands talk to" },
   { path: ["operator"], summary: "The people who may use a cluster" },
   { path: ["node"], summary: "Members and agents, and their duty" },
+  { path: ["fence"], summary: "Prove that a dead node's work has ended" },
   { path: ["agent"], summary: "Make more boxes nodes of a cluster" },
   { path: ["agent", "token"], summary: "Tokens that let boxes join" },
   { path: ["settings"], summary: "Versioned values, replicated to every member" },
@@ -102,6 +104,7 @@ export const commands: readonly CommandSpec[] = [
   ...contextCommands,
   ...operatorCommands,
   ...nodeCommands,
+  ...fenceCommands,
   ...tokenCommands,
   ...agentCommands,
   ...boxCommands,

@@ -56,7 +56,10 @@ function bash(): string {
   const next = branches().map(({ at, words }) => `    ${JSON.stringify(at)}) words=${JSON.stringify(words.join(" "))} ;;`);
   const last = visible().map((command) => {
     const flags = flagsOf(command).map((flag) => `--${flag.name}`);
-    const args = command.args.map((argument) => candidates(argument.completion)).join(" ");
+    const args = [
+      ...nextWords(command.path, commands, groups),
+      ...command.args.map((argument) => candidates(argument.completion)),
+    ].join(" ");
     const files = command.args.some(({ completion }) => completion === "file") ? `; ${offerFiles}` : "";
     return `    ${JSON.stringify(command.path.join(" "))}) words="${flags.join(" ")} ${args}"${files} ;;`;
   });
@@ -75,6 +78,7 @@ function bash(): string {
       ),
   );
   const complete = visible().map((command) => JSON.stringify(command.path.join(" ")));
+  const nested = complete.filter((line) => complete.includes(line.replace(/ \S+$/, '"')) && line.includes(" "));
   return `# aether completion for bash: source <(aether completion bash)
 _aether() {
   local word="\${COMP_WORDS[COMP_CWORD]}" before="\${COMP_WORDS[COMP_CWORD-1]}" typed="" words="" part value=""
@@ -85,7 +89,8 @@ _aether() {
       -*) continue ;;
     esac
     case "$typed" in
-      ${complete.join("|")}) ;;
+      ${complete.join("|")})
+        case "$typed $part" in ${nested.join("|")}) typed="$typed $part" ;; esac ;;
       *) typed="\${typed:+$typed }$part" ;;
     esac
   done
@@ -96,7 +101,7 @@ ${choices.join("\n")}
 ${values.join("\n")}
   esac
   case "$typed" in
-${[...next, ...last].join("\n")}
+${[...last, ...next].join("\n")}
   esac
   COMPREPLY=($(compgen -W "$words" -- "$word"))
   ${noSpaceAfterSlash}

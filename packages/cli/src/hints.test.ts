@@ -42,7 +42,7 @@ const wordsOf = (line: string): readonly string[] =>
 
 /** Null where it can be typed as it stands, or up to where the sentence around it goes on: "aether cluster start brings it back". */
 function faultOf(words: readonly string[]): string | null {
-  const path = commands.find((command) => command.path.every((word, at) => word === words[at]))?.path ?? [];
+  const path = commands.findLast((command) => command.path.every((word, at) => word === words[at]))?.path ?? [];
   const ends = words.flatMap((word, at) => (path.length > 0 && at >= path.length && /^[a-z]+$/.test(word) ? [at] : []));
   const faults = [words.length, ...ends].map((end) => parseFault(words.slice(0, end)));
   return faults.includes(null) ? null : (faults[0] ?? null);

@@ -16,6 +16,7 @@ import { node } from "./node/node.ts";
 import { operator } from "./operator/operator.ts";
 import { restorationNouns } from "./restoration/restoration.ts";
 import { pool } from "./pool/pool.ts";
+import { power } from "./power/power.ts";
 import { auction, placement, volume, workload } from "./scheduler/nouns.ts";
 import { tenant } from "./tenant/tenant.ts";
 import { setting } from "./setting/setting.ts";
@@ -42,6 +43,7 @@ const nouns: readonly Noun[] = [
   volume,
   placement,
   auction,
+  power,
   fencing,
   fence,
 ];

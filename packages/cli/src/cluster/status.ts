@@ -1,9 +1,14 @@
 import { apiPaths } from "@aether/core/api/client-paths";
+import type { FenceShown } from "@aether/core/fence/shapes";
 import { dutyWord } from "@aether/core/node/transitions";
 import { renderAgents } from "./agents-text.ts";
 import { renderBackups, type BackupsView } from "./backups-text.ts";
 import { renderFleet } from "../cloud/fleet-text.ts";
 import type { BackupsAnswer, InstancesAnswer } from "../context/api.ts";
+import { allItems } from "../context/list-items.ts";
+import { fencesRoute } from "../fence/api.ts";
+import { renderFences } from "../fence/text.ts";
+import { orNull } from "../placement/read.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { clearScreen } from "../shell/screen.ts";
@@ -35,6 +40,7 @@ export type StatusView = ClusterView & {
   readonly upgrade?: UpgradeStatus | null;
   readonly expiring?: readonly Expiring[];
   readonly workloads?: WorkloadCounts;
+  readonly fences?: readonly FenceShown[];
   readonly fleet?: InstancesAnswer | null;
 };
 
@@ -52,11 +58,12 @@ async function look(call: Invocation, shell: Shell): Promise<StatusView> {
     );
   const connection = await connectContext(context);
   try {
-    const [upgrade, seen, backup, workloads] = await Promise.all([
+    const [upgrade, seen, backup, workloads, fences] = await Promise.all([
       readUpgrade(connection.api, "stale"),
       viewCluster(connection, shell.home),
       backupsOf(connection),
       countWorkloads(connection.api, askMs),
+      orNull(allItems(connection.api, fencesRoute, { stale: true, timeoutMs: askMs })),
     ]);
     // Members that were starting a moment ago may be there by now.
     const view =
@@ -71,6 +78,7 @@ async function look(call: Invocation, shell: Shell): Promise<StatusView> {
       backup,
       upgrade: upgradeStatus(view, upgrade),
       ...(workloads && { workloads }),
+      ...(fences !== null && fences.items.length > 0 && { fences: fences.items }),
       ...(expiring.length === 0 ? {} : { expiring }),
       ...(isInCloud ? { fleet: await fleetOf(connection) } : {}),
     };
@@ -141,7 +149,7 @@ export function renderStatus(view: StatusView, shell: Pick<Shell, "paint" | "col
     `cluster ${paint("bold", view.name)}   leader ${leader}   term ${view.term}   index ${view.index}${version}\n`,
     `${health}   ${agreement}\n`,
     `${view.backup === null ? "" : renderBackups(view.backup, Date.now(), paint)}${renderAgents(view, paint)}`,
-    `${renderWorkloads(view.workloads, paint)}\n`,
+    `${renderWorkloads(view.workloads, paint)}${renderFences(view.fences ?? [], paint)}\n`,
     view.fleet === null || view.fleet === undefined ? "" : renderFleet(view.fleet, Date.now(), paint),
     renderUpgrade(view.upgrade ?? null),
     renderNotes(view, paint),

@@ -1,7 +1,7 @@
 /** The line of `aether cluster status` about workloads. */
+import { apiPaths } from "@aether/core/api/client-paths";
 import type { Api } from "../context/api.ts";
-import { allItems } from "../context/list-items.ts";
-import { orNull, workloadsRoute } from "../placement/read.ts";
+import { orNull } from "../placement/read.ts";
 import { paintState } from "../placement/text.ts";
 import type { Paint } from "../shell/shell.ts";
 
@@ -9,8 +9,8 @@ export type WorkloadCounts = Readonly<Record<string, number>>;
 
 /** By state. Undefined when there are none, or no member says. */
 export async function countWorkloads(api: Api, timeoutMs: number): Promise<WorkloadCounts | undefined> {
-  const list = await orNull(allItems(api, workloadsRoute, { stale: true, timeoutMs }));
-  const counts = [...Map.groupBy(list?.items ?? [], ({ state }) => state)].map(([state, all]) => [state, all.length] as const);
+  const answer = await orNull(api.call<{ readonly states: WorkloadCounts }>("GET", apiPaths.workloads.states, { timeoutMs }));
+  const counts = Object.entries(answer?.states ?? {});
   return counts.length === 0 ? undefined : Object.fromEntries(counts.toSorted((a, b) => b[1] - a[1]));
 }
 

@@ -39,6 +39,7 @@ describe("completion in bash", () => {
     expect(tab("aether cluster st")).toEqual(["status", "start", "stop"]);
     expect(tab("aether agent token ")).toEqual(["create", "list", "revoke"]);
     expect(tab("aether -o json cluster b")).toEqual(["bootstrap"]);
+    expect([tab("aether fence c"), tab("aether fence list --w")]).toEqual([["confirm", "cancel"], ["--watch"]]);
   });
 
   it("knows the flags of a command, and the words that a flag takes", () => {

@@ -54,7 +54,12 @@ async function thingsOf(typed: string, call: Invocation, shell: Shell): Promise<
   const prefixes = [...new Set(Array.from(eventCatalog.values(), ({ noun }) => `${noun}/`))];
   const prefix = prefixes.find((each) => typed.startsWith(each));
   if (prefix === undefined) return prefixes;
-  const ids = await namesOf(prefix.slice(0, -1), typed.slice(prefix.length), call, shell);
+  const ids = await namesOf(
+    prefix.slice(0, -1).replace(/^(?:fence|fencing|power)$/, "node"),
+    typed.slice(prefix.length),
+    call,
+    shell,
+  );
   return ids.map((id) => prefix + id);
 }
 

@@ -19,6 +19,10 @@ export class NoAccess extends Failure {
   }
 }
 
+/** A failure that ends when members come back. */
+export const isOutage = (error: unknown): error is Failure =>
+  error instanceof Failure && !(error instanceof NoAccess) && error.code === exit.notReady;
+
 /** Whether this computer found the dates of a member's certificate wrong, by OpenSSL's codes in the message. */
 export const isOutOfDate = (message: string): boolean => /\bCERT_(?:HAS_EXPIRED|NOT_YET_VALID)\b/.test(message);
 export const outOfDateHint = "compare the clocks; if they agree, the member's log says why it did not renew";

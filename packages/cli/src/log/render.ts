@@ -4,6 +4,7 @@ import type { EntryAnswer } from "../context/api.ts";
 import { momentText } from "../shell/moment.ts";
 import { printable } from "../shell/printable.ts";
 import type { Paint } from "../shell/shell.ts";
+import { fenceStepText } from "./fence-text.ts";
 
 const fieldsMax = 160;
 
@@ -18,7 +19,7 @@ export function renderEntry(entry: EntryAnswer, paint: Paint, thing?: string): s
   const about = entry.events.filter((event) => thing === undefined || isAbout(event, thing));
   const shown = about.length === 0 ? entry.events : about;
   const indent = " ".repeat(7 + 2 + when.length + 2 + Math.max(18, entry.actor.length) + 2);
-  return shown.map((event, at) => `${at === 0 ? head : indent}${renderEvent(event, paint)}\n`).join("");
+  return shown.map((event, at) => `${at === 0 ? head : indent}${renderEvent(event, entry, paint)}\n`).join("");
 }
 
 /** An event of a newer release has no known noun, and counts by its id alone. */
@@ -27,12 +28,12 @@ function isAbout({ type, id }: EntryAnswer["events"][number], thing: string): bo
   return thing === `${noun}/${id}`;
 }
 
-function renderEvent(event: EntryAnswer["events"][number], paint: Paint): string {
+function renderEvent(event: EntryAnswer["events"][number], entry: EntryAnswer, paint: Paint): string {
   const { type, v: _version, id, ...fields } = event;
   const said = (type.startsWith("Agent") ? agentFields(fields) : Object.entries(fields)).filter(([, value]) => value !== "");
   const times = eventCatalog.get(type)?.times ?? [];
   const shown = said.map(([key, value]) => `${key}=${fieldText(value, times.includes(key))}`);
-  const text = printable(shown.join(" "));
+  const text = printable(fenceStepText(event, entry) ?? shown.join(" "));
   const cut = text.length > fieldsMax ? `${text.slice(0, fieldsMax)}…` : text;
   return `${paint("bold", type)} ${id}${cut === "" ? "" : `  ${paint("dim", cut)}`}`;
 }

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { AgentLog } from "@aether/core/agent/routes";
 import { apiPaths } from "@aether/core/api/client-paths";
+import { isOutage } from "../context/https-api.ts";
 import type { Api } from "../context/api.ts";
 import { peekNode } from "../members/row.ts";
 import type { Invocation } from "../shell/command.ts";
@@ -9,7 +10,6 @@ import { exit, Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
-import { isOutage } from "./watch.ts";
 
 const everyMs = 1_000;
 const linesWhileFollowing = 1_000;

@@ -128,6 +128,7 @@ export const nodeCommands: readonly CommandSpec[] = [
   {
     path: ["node", "shutdown"],
     summary: "Take a drained node out of the cluster and end its process",
+    about: "With --force its singletons still wait for a fence, or for `aether fence confirm`.",
     examples: [
       { line: "aether node shutdown n2", about: "after aether node drain n2" },
       { line: "aether node shutdown n2 --force --reason 'host is lost'", about: "from any duty" },

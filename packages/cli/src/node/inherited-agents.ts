@@ -1,11 +1,11 @@
 /** What to do about the agents of a cluster that was just recovered, or made from a backup. */
 import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
+import { isOutage } from "../context/https-api.ts";
 import { connectContext } from "../context/connection.ts";
 import { chooseContext, readContexts } from "../context/contexts.ts";
 import { counted } from "../shell/counted.ts";
 import type { Shell } from "../shell/shell.ts";
 import { readNodes } from "./roster.ts";
-import { isOutage } from "./watch.ts";
 
 /** Says nothing where only members have agents. */
 export async function noteInheritedAgents(shell: Shell, cluster: string): Promise<void> {

@@ -1,6 +1,8 @@
 import { dutyWord } from "@aether/core/node/transitions";
 import type { NodeAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
+import { readFence, readLevels } from "../fence/api.ts";
+import { levelsFacts, nextText, stateText } from "../fence/text.ts";
 import { newestEntries } from "../log/newest-entries.ts";
 import { renderEntry } from "../log/render.ts";
 import { nodeNamed } from "../members/node-name.ts";
@@ -28,12 +30,20 @@ export const run: Run = async (call, shell) => {
   });
   const history = (await Promise.all(histories)).flat().toSorted((a, b) => a.entry.index - b.entry.index);
   const { instances, reserved } = (node.agent && (await orNull(readCarried(connection.api, name)))) ?? {};
+  const [fence, fencing] = (await orNull(Promise.all([readFence(connection.api, name), readLevels(connection.api, name)]))) ?? [];
   connection.close();
   if (call.output === "json") {
-    shell.out(`${JSON.stringify({ ...node, instances, reserved, entries: history.map(({ entry }) => entry) })}\n`);
+    shell.out(
+      `${JSON.stringify({ ...node, instances, reserved, fence, fencing, entries: history.map(({ entry }) => entry) })}\n`,
+    );
     return exit.done;
   }
-  for (const [key, value] of Object.entries(factsOf(node))) if (value !== "") shell.out(`${key.padEnd(10)}${printable(value)}\n`);
+  const facts = {
+    ...factsOf(node),
+    ...(fencing && levelsFacts(fencing)),
+    ...(fence && fence.waitsFor !== null && { fence: stateText(fence), next: nextText(fence) }),
+  };
+  for (const [key, value] of Object.entries(facts)) if (value !== "") shell.out(`${key.padEnd(10)}${printable(value)}\n`);
   if (reserved !== undefined) shell.out(`reserved  ${limitsText(reserved)}\n`);
   const columns = instanceColumns(shell.paint).filter(({ title }) => title !== "NODE");
   if (instances !== undefined && instances.length > 0) shell.out(`\n${renderTable(columns, instances, false, shell.columns)}`);

@@ -10,6 +10,9 @@ import { provider } from "../provider/provider-call.ts";
 import type { Api, HistoryAnswer, NodeAnswer, Written } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import { saveContext } from "../context/contexts.ts";
+import { readFence } from "../fence/api.ts";
+import { some } from "../fence/text.ts";
+import { orNull } from "../placement/read.ts";
 import { clusterFolder, type ClusterFolder } from "../home/home.ts";
 import type { Run } from "../shell/command.ts";
 import { confirm } from "../shell/confirm.ts";
@@ -42,6 +45,7 @@ export const run: Run = async (call, shell) => {
   const node = await untilLeft(connection.api, name, options);
   const isOwnBox = node?.member === 0 && node.agent?.managed === false;
   const confirmed = isOwnBox ? await hasConfirmed(connection.api, node) : undefined;
+  if (call.switched("force")) await noteSingletons(connection.api, name, progress.tell);
   connection.close();
   if (!isOwnBox) await releaseLocal(shell, connection.context.cluster.name, name, options.say);
   progress.end();
@@ -114,6 +118,13 @@ function untilLeft(api: Api, name: string, options: Pick<ShutdownOptions, "withi
       ? { ready: node }
       : { waiting: `${name} is ${node.member === 0 ? "stopping its work" : "leaving the membership"}` },
   );
+}
+
+/** Leaving the cluster proves nothing about the box. */
+async function noteSingletons(api: Api, name: string, tell: (line: string) => void): Promise<void> {
+  const fence = await orNull(readFence(api, name));
+  if (fence === null || fence.instances.length === 0) return;
+  tell(`note: waiting for a proof that ${name} is off: ${some(fence.instances)}; see: aether fence show ${name}`);
 }
 
 /** Whether an agent that has left said itself that nothing runs on it. */

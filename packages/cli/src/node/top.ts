@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Sample } from "@aether/core/agent/routes";
 import { samplesMax } from "@aether/core/agent/sample-limit";
 import { apiPaths } from "@aether/core/api/client-paths";
+import { isOutage } from "../context/https-api.ts";
 import type { Api, NodeAnswer } from "../context/api.ts";
 import { nodeNamed } from "../members/node-name.ts";
 import { readNode } from "../members/row.ts";
@@ -14,7 +15,6 @@ import type { Shell } from "../shell/shell.ts";
 import { renderTable } from "../shell/table.ts";
 import { filterOf, readActiveAgents } from "./roster.ts";
 import { renderSample, sortedBy, topColumns, type TopRow } from "./top-text.ts";
-import { isOutage } from "./watch.ts";
 import { withAgents } from "./with-agents.ts";
 
 const everyMs = 5_000;

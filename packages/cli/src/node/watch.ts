@@ -5,9 +5,9 @@ import { apiPaths } from "@aether/core/api/client-paths";
 import { eventCatalog } from "@aether/core/catalog";
 import { isListed, type NodeFilter } from "@aether/core/roster/filter";
 import type { Api, EntryAnswer, NodeAnswer } from "../context/api.ts";
-import { NoAccess } from "../context/https-api.ts";
+import { isOutage } from "../context/https-api.ts";
 import { followFrom } from "../log/feed.ts";
-import { exit, Failure } from "../shell/failure.ts";
+import { Failure } from "../shell/failure.ts";
 import { readNodes, withRoles } from "./roster.ts";
 
 /** `removed`: it has left, or no longer passes the filter. */
@@ -17,10 +17,6 @@ const gatherMs = 100;
 const againMs = 1_000;
 /** A list sends about so many nodes in the time of one request. */
 const nodesPerRequest = 50;
-
-/** A failure that ends when members come back. */
-export const isOutage = (error: unknown): error is Failure =>
-  error instanceof Failure && !(error instanceof NoAccess) && error.code === exit.notReady;
 
 export class NodeWatch {
   readonly nodes = new Map<string, NodeAnswer>();

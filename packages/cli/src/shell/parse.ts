@@ -19,8 +19,22 @@ export function parseCommandLine(words: readonly string[], commands: readonly Co
     if (unknown === undefined && (helpAsked || (rest.length === 0 && path.length === 0))) return { kind: "help", path };
     throw missingCommand(path, unknown, commands, groups);
   }
-  const { values, loose } = readFlags(rest, command);
-  if (values.get("help") === true) return { kind: "help", path };
+  try {
+    return parseCall(command, rest);
+  } catch (error) {
+    // A command that is a group as well takes a mistyped verb for its argument.
+    if (!groups.some((group) => samePath(group.path, path))) throw error;
+    const isVerb =
+      unknown === undefined ||
+      habitHint(["aether", ...path].join(" "), unknown) !== undefined ||
+      suggest(unknown, nextWords(path, commands, groups)) !== undefined;
+    throw isVerb ? missingCommand(path, unknown, commands, groups) : error;
+  }
+}
+
+function parseCall(command: CommandSpec, words: readonly string[]): Parsed {
+  const { values, loose } = readFlags(words, command);
+  if (values.get("help") === true) return { kind: "help", path: command.path };
   const last = command.args.at(-1);
   if (last?.many === true) values.set(last.name, loose.slice(command.args.length - 1));
   return { kind: "run", call: makeInvocation(command, values, readArgs(command, loose)) };
@@ -74,6 +88,7 @@ const habits = new Map([
   ["start", "did you mean: aether workload start WORKLOAD, or: aether cluster start"],
   ["workload status", "did you mean: aether workload show WORKLOAD"],
   ["workload scale", "change replicas in its file, then: aether run FILE"],
+  ["fence status", "did you mean: aether fence list"],
   ["logs --tail", "did you mean: --lines"],
   ["exec -it", "for a terminal: aether shell WORKLOAD"],
   ["cp -r", "folders are copied without it"],

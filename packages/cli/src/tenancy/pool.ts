@@ -10,23 +10,29 @@ import type { Invocation, Run } from "../shell/command.ts";
 import { confirm } from "../shell/confirm.ts";
 import { counted } from "../shell/counted.ts";
 import { exit, usage } from "../shell/failure.ts";
+import { parseDuration } from "../shell/parse.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
-import { renderTable, type Column } from "../shell/table.ts";
+import { humanDuration, renderTable, type Column } from "../shell/table.ts";
 import { factLines } from "../workload/spec-text.ts";
 import { withWorkloads } from "../workload/with-workloads.ts";
 import { conditional, nameOf, orNew, parseList, parseNumber, withFlags, type FieldFlags } from "./change.ts";
 import { usageColumns } from "./usage.ts";
+
+const parsePercent = (text: string): number => parseNumber(text.replace(/ ?%$/, ""));
 
 const ruleFlags: FieldFlags<Pool> = {
   selector: ["selector", (text) => Object.fromEntries(parseList(text).map(parseLabel))],
   cpuOvercommit: ["cpu-overcommit", parseNumber],
   memoryOvercommit: ["memory-overcommit", parseNumber],
   balloonOvercommit: ["balloon-overcommit", parseNumber],
-  hostReservePercent: ["host-reserve", (text) => parseNumber(text.replace(/ ?%$/, ""))],
+  hostReservePercent: ["host-reserve", parsePercent],
   weights: ["weights", parseWeights],
   preemption: ["preemption", (text) => text === "on"],
   biddersMax: ["max-bidders", parseNumber],
+  fenceAfterMs: ["fence-after", parseDelay],
+  fenceGuardNodes: ["fence-guard-nodes", parseNumber],
+  fenceGuardPercent: ["fence-guard-percent", parsePercent],
 };
 
 export const set: Run = (call, shell) =>
@@ -93,6 +99,8 @@ export const show: Run = (call, shell) =>
       weights: `cpu ${rules.weights.cpu}, memory ${rules.weights.memory}, disk ${rules.weights.disk}`,
       preemption: rules.preemption ? "on" : "off",
       bidders: `at most ${rules.biddersMax}`,
+      fences: `${humanDuration(rules.fenceAfterMs)} after a node is suspected`,
+      guard: `no fence while at least ${counted(rules.fenceGuardNodes, "node")} and more than ${rules.fenceGuardPercent} % are silent`,
     });
     const rows = [...members, { name: counted(members.length, "node"), reserved }];
     printResult(call, shell, pool, `${facts}\n${renderTable(memberColumns, rows, false, shell.columns).trimEnd()}`);
@@ -100,6 +108,12 @@ export const show: Run = (call, shell) =>
   });
 
 const readPool = (api: Api, name: string): Promise<PoolShown> => api.call("GET", apiPaths.pools.get(name));
+
+function parseDelay(text: string): number {
+  const ms = parseDuration(text);
+  if (ms === null) throw usage("--fence-after takes a duration of at most 24h", "for example --fence-after 2m");
+  return ms;
+}
 
 function parseWeights(text: string): unknown {
   const [cpu, memory, disk, ...more] = parseList(text).map(parseNumber);

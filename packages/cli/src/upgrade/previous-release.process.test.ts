@@ -48,6 +48,7 @@ describe(`a running cluster of version ${previous.version}`, { timeout: 240_000 
     for (const line of everydayLines) await succeeds(builtCommand, ...line.split(" "));
     expect((await operator.run("agent", "token", "create")).stderr).toContain("agents need release 0.3.0");
     expect((await operator.run("run", hello)).stderr).toContain("workloads need release 0.3.0");
+    expect((await operator.run("fence", "history", "n1")).stderr).toContain("fences need release 0.3.0");
   });
 
   it("starts from the file of npm start, and says what agents need", async () => {

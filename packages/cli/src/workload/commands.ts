@@ -58,7 +58,7 @@ export const workloadCommands: readonly CommandSpec[] = [
   },
   {
     ...verb("show", "Show a workload, its instances, and why it waits"),
-    flags: [],
+    flags: [{ name: "watch", short: "w", kind: "switch", about: "keep showing changes" }],
     outputs: allOutputs,
     load: () => import("./show.ts"),
   },

@@ -5,10 +5,10 @@ import type { PlacementEvent } from "@aether/core/placement/events";
 import type { WorkloadEvent } from "@aether/core/workload/events";
 import type { WorkloadSpec } from "@aether/core/workload-spec/spec";
 import type { EntryAnswer } from "../context/api.ts";
+import { fenceStepText } from "../log/fence-text.ts";
+import { renderSteps, type Step } from "../log/steps-table.ts";
 import { statusText } from "../placement/text.ts";
 import { momentText } from "../shell/moment.ts";
-import { printable } from "../shell/printable.ts";
-import { renderTable, type Column } from "../shell/table.ts";
 import { auctionOf, instanceOf, isDecided, outcomeText } from "./auction.ts";
 import { changedFields } from "./spec-text.ts";
 
@@ -18,13 +18,6 @@ type Event =
   | PlacementEvent
   | AccessEvent
   | { readonly type: "RestoreApplied"; readonly v: number; readonly id: string };
-type Row = { readonly entry: EntryAnswer; readonly text: string };
-
-const columns: readonly Column<Row>[] = [
-  { title: "INDEX", cell: ({ entry }) => String(entry.index), right: true },
-  { title: "TIME", cell: ({ entry }) => momentText(entry.at) },
-  { title: "EVENT", cell: ({ text }) => printable(text), long: "wrap" },
-];
 
 const orders: Partial<Record<Event["type"], string>> = {
   WorkloadStarted: "started",
@@ -39,17 +32,18 @@ const orders: Partial<Record<Event["type"], string>> = {
 };
 
 export function renderHistory(entries: readonly EntryAnswer[], room: number): string {
-  const rows: Row[] = [];
+  const rows: Step[] = [];
   let spec: WorkloadSpec | undefined;
   for (const entry of entries) {
     for (const event of entry.events as readonly Event[]) {
-      const text = textOf(event, entry, spec);
+      const step = fenceStepText(event, entry);
+      const text = step === undefined ? textOf(event, entry, spec) : `fence of ${event.id}: ${step}`;
       if (text !== undefined && (text !== rows.at(-1)?.text || event.type !== "PlacementReported")) rows.push({ entry, text });
       if (event.type === "WorkloadDeclared") ({ spec } = event);
       if (event.type === "WorkloadPurged" || event.type === "RestoreApplied") spec = undefined;
     }
   }
-  return renderTable(columns, rows, false, room);
+  return renderSteps(rows, room);
 }
 
 function textOf(event: Event, entry: EntryAnswer, before: WorkloadSpec | undefined): string | undefined {
@@ -63,7 +57,9 @@ function textOf(event: Event, entry: EntryAnswer, before: WorkloadSpec | undefin
     return `${instance} on ${actor}: ${statusText({ ...event.state, state: event.state.phase })}`;
   if (event.type === "PlacementStopOrdered")
     return `${instance} is to stop: ${event.reason}${event.by === undefined ? "" : ` by ${event.by}`}`;
-  if (event.type === "PlacementAbandoned") return `${instance} is abandoned: its node is gone`;
+  if (event.type === "PlacementAbandoned")
+    return `${instance} is abandoned: ${event.because === undefined ? "its node is gone" : `${actor} confirms its box off: ${event.because}`}`;
+  if (event.type === "PlacementFenced") return `${instance} has ended: its node is proven off`;
   if (event.type === "AccessOpened")
     return `${`${event.kind} ${event.target}`.trim()} in ${instanceOf(event.placement)} on ${event.node}, by ${event.by} from ${event.address}`;
   return event.type in orders ? `${orders[event.type]} by ${actor}` : undefined;

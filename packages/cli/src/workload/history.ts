@@ -1,5 +1,6 @@
 import { eventCatalog } from "@aether/core/catalog";
 import type { DomainEvent } from "@aether/core/kernel/event";
+import type { InstanceShown } from "@aether/core/scheduler/shapes";
 import type { Api, EntryAnswer } from "../context/api.ts";
 import { newestEntries } from "../log/newest-entries.ts";
 import { orNull, readWorkload } from "../placement/read.ts";
@@ -47,5 +48,20 @@ async function readHistory(api: Api, name: string, count: number): Promise<reado
   const known = [...instances, ...earlier].toSorted((a, b) => b.since - a.since).map(({ placement }) => placement);
   const made = newest().flatMap(({ events }) => events.filter(({ type }) => type === "PlacementMade").map(({ id }) => id));
   for (const id of [...new Set([...known, ...made.toReversed()])].slice(0, count)) await read("placement", id);
+  for (const entry of await fenceEntries(api, [...instances, ...earlier], count))
+    found.set(entry.index, { ...entry, events: [...(found.get(entry.index)?.events ?? []), ...entry.events] });
   return newest();
+}
+
+/** The steps of the fences that have ended these instances, or that they wait for. A tenant's people get none. */
+async function fenceEntries(api: Api, instances: readonly InstanceShown[], count: number): Promise<readonly EntryAnswer[]> {
+  const struck = instances.filter(({ state }) => state === "fenced" || state === "unknown").slice(0, count);
+  const entries: EntryAnswer[] = [];
+  for (const [node, stays] of Map.groupBy(struck, (each) => each.node)) {
+    for (const entry of (await orNull(newestEntries(api, "fence", node))) ?? []) {
+      if (stays.some(({ state, placedAt, since }) => placedAt <= entry.at && (state === "unknown" || entry.at <= since)))
+        entries.push({ ...entry, events: entry.events.filter(({ id }) => id === node) });
+    }
+  }
+  return entries;
 }

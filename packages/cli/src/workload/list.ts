@@ -1,14 +1,12 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import type { WorkloadSummary } from "@aether/core/scheduler/shapes";
 import { allItems } from "../context/list-items.ts";
+import { changeLines, poll } from "../context/poll.ts";
 import { labelsText } from "../node/profile.ts";
-import { isOutage } from "../node/watch.ts";
 import { workloadsRoute } from "../placement/read.ts";
 import { ageText, paintState, reasonsText } from "../placement/text.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { counted } from "../shell/counted.ts";
 import { exit } from "../shell/failure.ts";
-import { momentText } from "../shell/moment.ts";
 import { clearScreen, rowsOnScreen } from "../shell/screen.ts";
 import type { Paint, Shell } from "../shell/shell.ts";
 import { renderTable, type Column } from "../shell/table.ts";
@@ -21,9 +19,9 @@ export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const where = { removed: call.switched("removed") ? "true" : undefined, tenant: call.text("tenant") };
     const read = () => allItems(api, workloadsRoute, { where, stale: call.switched("stale") });
+    if (call.switched("watch")) return watch(async () => (await read()).items, call, shell);
     const { index, items } = await read();
-    if (call.switched("watch")) await watch(items, async () => (await read()).items, call, shell);
-    else if (call.output === "json") shell.out(`${JSON.stringify({ index, workloads: items })}\n`);
+    if (call.output === "json") shell.out(`${JSON.stringify({ index, workloads: items })}\n`);
     else shell.out(items.length === 0 ? "there are no workloads; see: aether run --help\n" : table(items, call, shell));
     return exit.done;
   });
@@ -57,21 +55,12 @@ const columns = (list: List, paint: Paint): readonly Column<WorkloadSummary>[] =
 const table = (list: List, call: Invocation, shell: Shell): string =>
   renderTable(columns(list, shell.paint), list, call.output === "wide", shell.columns);
 
-/** Until Ctrl-C. A state follows from the events of many nouns, so the list is read again: less often, the longer it is. */
-async function watch(first: List, read: () => Promise<List>, call: Invocation, shell: Shell): Promise<void> {
-  for (let before: List = [], now = first, isDown = false; ;) {
-    if (call.output === "json" || !shell.outIsTerminal) shell.out(changeLines(before, now, call.output === "json"));
-    else if (!isDown) shell.out(clearScreen + screenOf(now, call, shell));
-    await Promise.all([shell.drained(), sleep(500 + now.length)]);
-    before = now;
-    try {
-      [now, isDown] = [await read(), false];
-    } catch (error) {
-      if (!isOutage(error)) throw error;
-      if (!isDown) shell.err(`note: ${error.message}; still trying\n`);
-      isDown = true;
-    }
+async function watch(read: () => Promise<List>, call: Invocation, shell: Shell): Promise<number> {
+  for await (const { now, before = [] } of poll(shell, read)) {
+    if (call.output === "json" || !shell.outIsTerminal) shell.out(changeLines(before, now, cellsOf, call.output === "json"));
+    else shell.out(clearScreen + screenOf(now, call, shell));
   }
+  return exit.done;
 }
 
 const needsAttention = (one: WorkloadSummary): number =>
@@ -84,16 +73,5 @@ function screenOf(list: List, call: Invocation, shell: Shell): string {
   return `${table(shown, call, shell)}${list.length} workloads; ${list.length - room} not shown\n`;
 }
 
-function changeLines(before: List, now: List, isJson: boolean): string {
-  const textOf = (one: WorkloadSummary): string =>
-    isJson
-      ? JSON.stringify(one)
-      : [one.name, one.state, lastRun(one) ?? [], readyText(one), one.node ?? "-", one.address ?? "-"].flat().join("  ");
-  const line = (change: string, one: WorkloadSummary): string =>
-    isJson ? `${JSON.stringify({ ...one, change })}\n` : `${momentText(Date.now())}  ${change.padEnd(7)}  ${textOf(one)}\n`;
-  const [old, names] = [new Map(before.map((one) => [one.name, textOf(one)])), new Set(now.map(({ name }) => name))];
-  return [
-    ...now.filter((one) => old.get(one.name) !== textOf(one)).map((one) => line(old.has(one.name) ? "changed" : "added", one)),
-    ...before.filter(({ name }) => !names.has(name)).map((one) => line("removed", one)),
-  ].join("");
-}
+const cellsOf = (one: WorkloadSummary): readonly string[] =>
+  [one.name, one.state, lastRun(one) ?? [], readyText(one), one.node ?? "-", one.address ?? "-"].flat();

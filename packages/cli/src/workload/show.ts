@@ -1,10 +1,13 @@
+import { isDeepStrictEqual } from "node:util";
 import type { WorkloadShown } from "@aether/core/scheduler/shapes";
 import { bytesText } from "@aether/core/text/bytes-text";
+import { poll } from "../context/poll.ts";
 import { readWorkload } from "../placement/read.ts";
 import { causeText, instanceColumns, reasonsText, statusText } from "../placement/text.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";
+import { clearScreen } from "../shell/screen.ts";
 import type { Shell } from "../shell/shell.ts";
 import { renderTable, type Column } from "../shell/table.ts";
 import { factLines, specFacts } from "./spec-text.ts";
@@ -15,8 +18,13 @@ const earlierShown = 3;
 /** `aether workload show NAME`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const workload = await readWorkload(api, call.arg("workload"));
-    shell.out(call.output === "json" ? `${JSON.stringify(workload)}\n` : render(workload, shell, call.output === "wide"));
+    const isRedrawn = call.switched("watch") && shell.outIsTerminal && call.output !== "json";
+    for await (const { now, before } of poll(shell, () => readWorkload(api, call.arg("workload")))) {
+      const text = call.output === "json" ? `${JSON.stringify(now)}\n` : render(now, shell, call.output === "wide");
+      if (isRedrawn) shell.out(clearScreen + text);
+      else if (!isDeepStrictEqual(now, before)) shell.out(before === undefined || call.output === "json" ? text : `\n${text}`);
+      if (!call.switched("watch")) break;
+    }
     return exit.done;
   });
 

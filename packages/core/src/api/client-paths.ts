@@ -106,6 +106,7 @@ export const apiPaths = {
   },
   workloads: {
     list: "/v1/workloads",
+    states: "/v1/workload-states",
     get: (name: string) => `/v1/workloads/${encode(name)}`,
     declare: (name: string) => `/v1/workloads/${encode(name)}`,
     stop: (name: string) => `/v1/workloads/${encode(name)}/stop`,
@@ -130,6 +131,22 @@ export const apiPaths = {
     get: (name: string) => `/v1/tenants/${encode(name)}`,
     set: (name: string) => `/v1/tenants/${encode(name)}`,
     remove: (name: string) => `/v1/tenants/${encode(name)}`,
+  },
+  power: {
+    status: (name: string) => `/v1/nodes/${encode(name)}/power`,
+    set: (name: string) => `/v1/nodes/${encode(name)}/power`,
+    request: (name: string) => `/v1/nodes/${encode(name)}/power/request`,
+  },
+  fences: {
+    list: "/v1/fences",
+    get: (node: string) => `/v1/fences/${encode(node)}`,
+    request: (node: string) => `/v1/fences/${encode(node)}`,
+    confirm: (node: string) => `/v1/fences/${encode(node)}/confirm`,
+    cancel: (node: string) => `/v1/fences/${encode(node)}/cancel`,
+    lock: (node: string) => `/v1/fences/${encode(node)}/lock`,
+    unlock: (node: string) => `/v1/fences/${encode(node)}/unlock`,
+    levels: (node: string) => `/v1/fences/${encode(node)}/levels`,
+    setLevels: (node: string) => `/v1/fences/${encode(node)}/levels`,
   },
   rebalance: {
     plan: "/v1/rebalance",

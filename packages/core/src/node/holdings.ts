@@ -22,7 +22,7 @@ export const singletonRefusal = (node: string): Rejection =>
   reject(
     "conflict",
     `${node} is lost, and may still run a singleton`,
-    `if that box is off for good: aether node shutdown ${node} --force --reason TEXT`,
+    `wait for its fence, or if you know that box to be off: aether fence confirm ${node} --because TEXT`,
   );
 
 /** Why scaling down does not remove this node, or null. */

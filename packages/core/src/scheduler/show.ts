@@ -2,11 +2,13 @@
 import { auctionId } from "../auction/events.ts";
 import { Tallies, tallyText } from "../auction/reasons.ts";
 import { auctions } from "../auction/state.ts";
+import { progressOf } from "../fence/progress.ts";
 import type { World } from "../kernel/world.ts";
 import type { StopReason } from "../placement/events.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
 import { volumes } from "../volume/state.ts";
 import { templateAt, wantsInstances, workloads } from "../workload/state.ts";
+import { isRemoved } from "../workload/transitions.ts";
 import { presenceOf } from "./eligibility.ts";
 import { isReady, type Workload } from "./instances.ts";
 import { planOf, type Plan } from "./plan.ts";
@@ -60,6 +62,20 @@ export function summaryOf(world: World, workload: Workload, now: number, plan = 
   };
 }
 
+/** Yields after each workload, and the world may change then. */
+export function* countStates(world: World, now: number): Generator<void, Record<string, number>, undefined> {
+  const counts: Record<string, number> = {};
+  for (const id of Array.from(world.all(workloads), (each) => each.id)) {
+    const workload = world.get(workloads, id);
+    if (workload === undefined || isRemoved(workload.row.wanted)) continue;
+    const plan = planOf(world, workload, now);
+    const state = waitingOf(world, workload, plan, now) === null ? stateOf(world, workload, plan) : "waiting";
+    counts[state] = (counts[state] ?? 0) + 1;
+    yield;
+  }
+  return counts;
+}
+
 const stopTexts: Readonly<Record<StopReason, string>> = {
   unwanted: "",
   updated: "makes way for a new revision",
@@ -87,12 +103,20 @@ export function showInstance(world: World, placement: Placement): InstanceShown 
     run,
     restarts,
     exit,
-    message: state === "unknown" ? `node ${node} is lost` : (stop !== null && stopTexts[stop]) || message,
+    message: nodeText(world, row, state) ?? ((stop !== null && stopTexts[stop]) || message),
     unenforced,
     auction: auctionId(placed.index, row.n),
     placedAt: placed.at,
     since,
   };
+}
+
+/** What happens to its node matters more than its own last word. */
+function nodeText(world: World, { node, ended }: PlacementRow, state: InstanceShown["state"]): string | undefined {
+  if (state === "unknown") return `node ${node} is lost`;
+  if (state === "fenced") return `node ${node} was proven off`;
+  const fence = ended === null ? progressOf(world, node) : undefined;
+  return fence === undefined || fence.waitsFor === null ? undefined : `fence of ${node}: ${fence.status}`;
 }
 
 const currentOf = ({ instances }: Plan): readonly Placement[] =>

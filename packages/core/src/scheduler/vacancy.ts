@@ -1,6 +1,7 @@
 /** An instance that needs a node, and what stands in the way of its auction. */
 import { agents } from "../agent/state.ts";
 import type { Reason } from "../auction/reasons.ts";
+import { unprovenText } from "../fence/progress.ts";
 import type { World } from "../kernel/world.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
 import { volumesOf } from "../volume/state.ts";
@@ -43,11 +44,13 @@ export function vacancyOf(
   const holder = placements.find(({ row }) => row.ended === null && (row.exclusive === true || isExclusive(spec)))?.row;
   if (holder?.stay === true && presenceOf(world, holder) === "lost") return awayFromHome(name, holder.node, "contact");
   if (holder !== undefined)
-    return presenceOf(world, holder) === "present" ? null : { reason: "lost", detail: unprovenText(name, holder.node) };
+    return presenceOf(world, holder) === "present"
+      ? null
+      : { reason: "lost", detail: unprovenText(world, name, holder.node, holder.incarnation) };
   const [last] = placements;
   if (last?.row.ended === null && last.row.stop !== null && presenceOf(world, last.row) === "present") return null;
   const stray = spec.template.singleton ? strayNode(world, name, spec.template.stay) : undefined;
-  if (stray !== undefined) return { reason: "stray", detail: unprovenText(name, stray) };
+  if (stray !== undefined) return { reason: "stray", detail: unprovenText(world, name, stray) };
 
   // A move that fails is repeated as slowly as a refusal.
   const isRefusal = (row: PlacementRow): boolean =>
@@ -113,9 +116,6 @@ function awayFromHome(instance: string, node: string, why: string): Obstacle {
   const text = texts[why] ?? "does not match. To move it, name other nodes in [constraints]";
   return { reason: "stay", detail: `${instance} stays on ${node}, which ${text}` };
 }
-
-const unprovenText = (instance: string, node: string): string =>
-  `${instance} may still run on ${node}. If you know that box to be off: aether fence confirm ${node} --because TEXT`;
 
 /** After a recovery a node may run a placement of which the cluster has no row. */
 const strayNode = (world: World, instance: string, stay: true | undefined): string | undefined =>

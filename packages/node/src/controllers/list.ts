@@ -3,11 +3,13 @@ import type { Registry } from "@aether/core/kernel/registry";
 import { workloadController, type AuctionPorts } from "../auctions/controller.ts";
 import { backupControllers, type BackupPort } from "../backup/passes.ts";
 import { fenceController } from "../fencing/controller.ts";
+import { powerController } from "../fencing/power-controller.ts";
 import type { OpenSwitch } from "../fencing/power-switch.ts";
 import { instanceController, type CloudPort } from "../fleet/controller.ts";
 import type { Gateway } from "../gateway/gateway.ts";
 import { fromPure, type NodeController } from "../runner/controller.ts";
 import { Runner, type RunnerParts } from "../runner/runner.ts";
+import { handOver } from "./handover.ts";
 import { leaderControllers, type LeaderDutiesOptions } from "./leader-duties.ts";
 import { refusalController, type RefusalControllerParts } from "./refusal-recorder.ts";
 
@@ -28,6 +30,8 @@ export interface ControllerPorts
   readonly artifacts?: readonly NodeController[];
 }
 
+const handOverMs = 2_000;
+
 export function startControllers(ports: ControllerPorts): Runner {
   const p = { ...ports, store: ports.member.store, now: () => ports.timers.now() };
   const controllers: readonly NodeController[] = [
@@ -39,6 +43,7 @@ export function startControllers(ports: ControllerPorts): Runner {
     ...(p.artifacts ?? []),
     workloadController(p),
     fenceController(p),
+    powerController({ ...p, handOver: () => handOver(p.member.driver, handOverMs) }),
     ...p.registry.nouns.flatMap(({ controller }) => (controller === undefined ? [] : [fromPure(controller)])),
   ];
   return new Runner(controllers, p);

@@ -40,6 +40,7 @@ export interface Services {
   readonly access: StreamService;
   readonly streams: StreamDeps;
   readonly agents: AgentService;
+  readonly openSwitch: ControllerPorts["openSwitch"];
   /** Ends everything; first hands over leadership when asked to, within a limit. */
   stop(handingOver: boolean): Promise<void>;
 }
@@ -60,7 +61,9 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   const backups = backupsOf(d, store, gateway);
   const artifacts = artifactsOf(d, store, gateway, backups);
   const agents = agentsOf(d, member, gateway, artifacts);
+  const switches = makeSwitches({ configuration: d.configuration, store, dialAt: d.dialAt, now: d.clock.now });
   const controllers = controllersOf(d, member, {
+    ...switches,
     gateway,
     backups,
     liveness: agents.liveness,
@@ -91,6 +94,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     member,
     artifacts,
     agents,
+    openSwitch: switches.openSwitch,
     operations: {
       node: node.name,
       store,
@@ -275,12 +279,12 @@ function agentsOf(
 function controllersOf(
   d: Aetherd,
   member: RunningMember<PeerTransport>,
-  ports: Pick<ControllerPorts, "gateway" | "backups" | "liveness" | "askAgents" | "artifacts" | "heard">,
+  ports: Pick<ControllerPorts, "gateway" | "backups" | "liveness" | "askAgents" | "artifacts" | "heard"> &
+    ReturnType<typeof makeSwitches>,
 ): Runner {
   const { configuration, settings, dialAt } = d;
   const { cluster, node } = d.configuration;
   return startControllers({
-    ...makeSwitches({ configuration, store: member.store, dialAt, now: d.clock.now }),
     ...ports,
     registry,
     cluster,

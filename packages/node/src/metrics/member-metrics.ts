@@ -2,6 +2,9 @@
 import { settings } from "@aether/core/setting/state";
 import { readdirSync } from "node:fs";
 import { backups } from "@aether/core/backup-job/state";
+import { showFence } from "@aether/core/fence/show";
+import { fences } from "@aether/core/fence/state";
+import { fenceStates } from "@aether/core/fence/transitions";
 import { allMembers } from "@aether/core/node/state";
 import { contacts } from "@aether/core/node/transitions";
 import { summariseAgents } from "@aether/core/roster/summary";
@@ -47,6 +50,7 @@ export function memberMetrics(d: MetricSources): readonly Metric[] {
     counter("aether_event_loop_stalls_total", "Times that this daemon did nothing for longer than 0.2 s.", d.stalls.count),
     counter("aether_event_loop_stalled_seconds_total", "Seconds spent in such stalls.", d.stalls.ms / 1_000),
     ...(running === null ? [] : [...raftMetrics(running), ...storeMetrics(running.store), ...clusterMetrics(running.store)]),
+    ...(running === null ? [] : fenceMetrics(running.store)),
     ...(phase.p === "running" ? agentMetrics(phase.services.member.store, phase.services.agents) : []),
   ];
 }
@@ -141,5 +145,14 @@ function agentMetrics({ world }: EventStore, { hub, fault }: AgentService): read
     gauge("aether_agents_unreported", "Agents that the cluster waits for after a recovery.", summary.unreported),
     gauge("aether_agent_sessions", "Agents that this member serves.", hub.sessions),
     gauge("aether_agent_port_failing", "1 while this member cannot open its port for agents.", fault === null ? 0 : 1),
+  ];
+}
+
+function fenceMetrics({ world }: EventStore): readonly Metric[] {
+  const samples = fenceStates.map((state) => ({ labels: { state }, value: world.countBy(fences, "state", state) }));
+  const stuck = [...world.all(fences)].filter(({ id }) => showFence(world, id).needsPerson);
+  return [
+    { name: "aether_fences", type: "gauge", help: "Nodes by the state of their newest fence.", samples },
+    gauge("aether_fences_needing_person", "Fences that wait for an operator.", stuck.length),
   ];
 }

@@ -1,8 +1,11 @@
-/** Handlers of the routes about auctions: those that were held, and those that a rebalance would hold. */
+/** Handlers of the scheduler's routes: auctions that were held, those that a rebalance would hold, and the count of workloads. */
 import { logRoutes } from "@aether/core/api/log-routes";
 import { auctionId } from "@aether/core/auction/events";
 import { reject } from "@aether/core/kernel/command";
 import { rebalanceRoutes } from "@aether/core/rebalance/routes";
+import { workloadRoutes } from "@aether/core/scheduler/routes";
+import { countStates } from "@aether/core/scheduler/show";
+import { readTurns } from "@aether/store/turns";
 import { planRebalance } from "../auctions/rebalance.ts";
 import { readPoint } from "../gateway/operations.ts";
 import { entryBatches } from "../http/entry-batches.ts";
@@ -28,6 +31,7 @@ export const auctionHandlers: readonly Handler<WorldParts & AgentParts>[] = [
     }
     return reject("not_found", `there is no auction ${id}`, "for IDs, see: aether workload history NAME");
   }),
+  handle(workloadRoutes.routes.states, async (d) => ({ states: await readTurns.run(countStates(d.store.world, d.clock())) })),
   handle(rebalanceRoutes.routes.plan, async (d, { query }) => {
     const at = await readPoint(d, "linearizable");
     return typeof at === "number" ? planRebalance(d.store.world, (question) => d.agents.ask(question), d.clock(), query) : at;

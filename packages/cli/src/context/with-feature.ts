@@ -1,0 +1,30 @@
+/** A connection for a command that came with release 0.3.0. It explains the refusals of a cluster that is too old. */
+import type { Invocation } from "../shell/command.ts";
+import { exit, Failure } from "../shell/failure.ts";
+import type { Shell } from "../shell/shell.ts";
+import { connect, type Connection } from "./connection.ts";
+
+/** `things`: "workloads". */
+export async function withFeature<A>(
+  things: string,
+  call: Invocation,
+  shell: Shell,
+  use: (connection: Connection) => Promise<A>,
+): Promise<A> {
+  const connection = await connect(call, shell);
+  try {
+    return await use(connection);
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    if (error.reason === "feature_level")
+      throw new Failure(error.code, `${things} need feature level 3, and this cluster is below it`, error.hint);
+    if (error.reason !== "not_found" || !error.message.startsWith("there is nothing at ")) throw error;
+    throw new Failure(
+      exit.rejected,
+      `${things} need release 0.3.0, and the member that answered is older`,
+      "see: aether cluster upgrade --help",
+    );
+  } finally {
+    connection.close();
+  }
+}

@@ -1,0 +1,49 @@
+/** What the commands about fences ask of the cluster. */
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/api/client-paths";
+import type { FenceShown, LevelsShown } from "@aether/core/fence/shapes";
+import { nodeName } from "@aether/core/kernel/grammar";
+import type { PowerStatus } from "@aether/core/power/routes";
+import type { Api, CallOptions, Written } from "../context/api.ts";
+import { isOutage } from "../context/https-api.ts";
+import type { ListRoute } from "../context/list-items.ts";
+import { withFeature } from "../context/with-feature.ts";
+import { nodeNamed } from "../members/node-name.ts";
+import type { Invocation } from "../shell/command.ts";
+import { exit, usage } from "../shell/failure.ts";
+import type { Shell } from "../shell/shell.ts";
+
+export const fencesRoute: ListRoute<FenceShown> = { path: apiPaths.fences.list, name: "fences", idOf: ({ node }) => node };
+
+export const readFence = (api: Api, node: string): Promise<FenceShown> => api.call("GET", apiPaths.fences.get(node));
+export const readLevels = (api: Api, node: string): Promise<LevelsShown> => api.call("GET", apiPaths.fences.levels(node));
+export const readPower = (api: Api, node: string): Promise<PowerStatus> =>
+  api.call("GET", apiPaths.power.status(node), { timeoutMs: 30_000 });
+
+export const post = (api: Api, path: string, options: CallOptions = {}): Promise<Written> =>
+  api.call("POST", path, { ...options, idempotencyKey: randomUUID() });
+
+export async function withFences(call: Invocation, shell: Shell, use: (api: Api) => Promise<void>): Promise<number> {
+  await withFeature(call.command.path[0] === "node" ? "power switches" : "fences", call, shell, ({ api }) => use(api));
+  return exit.done;
+}
+
+export function withNode(call: Invocation, shell: Shell, use: (api: Api, node: string) => Promise<void>): Promise<number> {
+  const given = call.arg("node");
+  if (!/^\d+$/.test(given) && !nodeName.pattern.test(given.toLowerCase()))
+    throw usage(`${JSON.stringify(given.slice(0, 64))} is no name of a node`, "see: aether node list");
+  return withFences(call, shell, async (api) => use(api, await nodeNamed(api, given)));
+}
+
+export function becauseOf(call: Invocation): { readonly because: string } {
+  const because = call.text("because")?.trim() ?? "";
+  if (because === "" || because.length > 500)
+    throw usage("--because takes 1 to 500 characters", "it is written into the log, for whoever asks later why");
+  return { because };
+}
+
+/** For a probe: the node that goes off may be the leader, or the member that was asked. */
+export function waitOutOutage(error: unknown): { readonly waiting: string } {
+  if (isOutage(error)) return { waiting: error.message };
+  throw error;
+}

@@ -1,0 +1,125 @@
+/** `aether fence …` and `aether node power`, as data. */
+import type { CommandSpec, Flag } from "../shell/command.ts";
+import { allOutputs, detach, nodeArgument, reason, tableAndJson, timeout, yes } from "../shell/flags.ts";
+import { stale } from "../shell/stale.ts";
+
+export const powerActions = ["on", "off", "reset", "status"] as const;
+
+const because: Flag = { ...reason, name: "because", required: true };
+const ofNode = { args: [nodeArgument], flags: [], outputs: tableAndJson };
+const change = (verb: "cancel" | "lock" | "unlock") => ({
+  ...ofNode,
+  path: ["fence", verb],
+  load: async () => ({ run: (await import("./change.ts"))[verb] }),
+});
+
+export const fenceCommands: readonly CommandSpec[] = [
+  {
+    path: ["fence"],
+    summary: "Cut a node's power, prove that it is off, and move its work",
+    about:
+      "The cluster does this by itself for a silent node. This command also fences a\n" +
+      "node that speaks, and overrides every guard except a lock and the quorum.\n" +
+      "The exit code is 1 when no level proves anything.",
+    examples: [
+      { line: "aether fence box7 --because 'it hangs'", about: "and follow the steps" },
+      { line: "aether fence --held batch --because 'rack 7'", about: "many are silent at once" },
+      { line: "aether fence --because 'it hangs' lock", about: "a node named like a command" },
+    ],
+    args: [{ ...nodeArgument, optional: true }],
+    flags: [
+      because,
+      { name: "held", kind: "text", placeholder: "POOL", about: "instead of NODE: all that this pool's guard holds" },
+      yes,
+      detach,
+      timeout("how long to follow without progress (5m)"),
+    ],
+    outputs: tableAndJson,
+    load: () => import("./fence.ts"),
+  },
+  {
+    path: ["fence", "list"],
+    summary: "Show the open fences and what they wait for",
+    examples: [{ line: "aether fence list --watch", about: "until Ctrl-C" }],
+    args: [],
+    flags: [
+      { name: "closed", kind: "switch", about: "include closed ones" },
+      { name: "watch", short: "w", kind: "switch", about: "keep showing changes" },
+      stale,
+    ],
+    outputs: allOutputs,
+    load: () => import("./list.ts"),
+  },
+  {
+    ...ofNode,
+    path: ["fence", "show"],
+    summary: "Show a node's newest fence, its evidence and the next step",
+    examples: [{ line: "aether fence show box7", about: "" }],
+    load: () => import("./show.ts"),
+  },
+  {
+    ...ofNode,
+    path: ["fence", "history"],
+    summary: "Show every step of a node's fences, locks and power",
+    examples: [{ line: "aether fence history box7", about: "" }],
+    flags: [{ name: "last", kind: "integer", placeholder: "N", about: "the newest N entries (100)" }],
+    load: () => import("./history.ts"),
+  },
+  {
+    ...ofNode,
+    path: ["fence", "confirm"],
+    summary: "State that a node is off, so that its singletons move",
+    about:
+      "Make sure first: if the box still runs, a singleton may run twice. The command\nwaits until the node has been silent for 30 s.",
+    examples: [{ line: "aether fence confirm box7 --because unplugged", about: "" }],
+    flags: [{ ...because, about: "how you know, for the record" }, timeout("how long to wait until the node is lost (2m)")],
+    load: () => import("./confirm.ts"),
+  },
+  {
+    ...change("cancel"),
+    summary: "Stop a fence; the node's singletons keep waiting",
+    about: "An order that has gone out is not taken back.",
+    examples: [{ line: "aether fence cancel box7 --because 'it is rebooting'", about: "" }],
+    flags: [because],
+  },
+  {
+    ...change("lock"),
+    summary: "Forbid the cluster to fence or switch a node",
+    examples: [{ line: "aether fence lock box7 --because 'firmware update'", about: "" }],
+    flags: [because],
+  },
+  {
+    ...change("unlock"),
+    summary: "Remove a node's lock; a fence that it held goes on",
+    examples: [{ line: "aether fence unlock box7", about: "" }],
+  },
+  {
+    path: ["fence", "levels"],
+    summary: "Show or declare how a node is fenced, and test each level",
+    about: "The test only reads. FILE has one [[levels]] table for each level, in order;\ndocs/fencing.md has the keys.",
+    examples: [
+      { line: "aether fence levels box7", about: "does its BMC answer?" },
+      { line: "aether fence levels box7 box7.toml", about: "declare them" },
+      { line: "aether fence levels box7 --default", about: "forget the declared ones" },
+    ],
+    args: [nodeArgument, { name: "file", about: "a TOML file; - for standard input", optional: true, completion: "file" }],
+    flags: [{ name: "default", kind: "switch", about: "go back to the default levels" }],
+    outputs: tableAndJson,
+    load: () => import("./levels.ts"),
+  },
+  {
+    path: ["node", "power"],
+    summary: "Switch a node on or off, reset it, or read its power",
+    about:
+      "It uses the switches of `aether fence levels`, and does not ask the operating\n" +
+      "system. Drain the node before a reset: a silent node with work is fenced.",
+    examples: [
+      { line: "aether node power box7 on", about: "after a fence" },
+      { line: "aether node power box7 status", about: "ask its switches now" },
+    ],
+    args: [nodeArgument, { name: "action", about: "on, off, reset or status", completion: powerActions }],
+    flags: [yes, detach, timeout("how long to follow (5m)")],
+    outputs: tableAndJson,
+    load: () => import("./power.ts"),
+  },
+];

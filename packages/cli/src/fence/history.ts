@@ -1,0 +1,38 @@
+import type { EntryAnswer } from "../context/api.ts";
+import { fenceStepText } from "../log/fence-text.ts";
+import { newestEntries } from "../log/newest-entries.ts";
+import { renderSteps } from "../log/steps-table.ts";
+import type { Run } from "../shell/command.ts";
+import { Failure, usage } from "../shell/failure.ts";
+import { readFence, withNode } from "./api.ts";
+
+/** `aether fence history NODE`, also of a node that is gone. With `-o json`, one entry a line. */
+export const run: Run = (call, shell) =>
+  withNode(call, shell, async (api, node) => {
+    const count = call.integer("last") ?? 100;
+    if (count < 1) throw usage("--last must be at least 1", "for example --last 20");
+    const read = (noun: string) => newestEntries(api, noun, node, count).catch(unknownNoun);
+    const own = (entry: EntryAnswer): EntryAnswer => ({ ...entry, events: entry.events.filter(({ id }) => id === node) });
+    const entries = (await Promise.all(["fence", "fencing", "power"].map(read)))
+      .flat()
+      .toSorted((a, b) => a.index - b.index)
+      .slice(-count)
+      .map(own);
+    if (entries.length === 0) {
+      await readFence(api, node);
+      return shell.err(`the log holds no fence of ${node}\n`);
+    }
+    if (entries.length === count) shell.err(`note: these are the newest ${count} entries; --last N shows more\n`);
+    const steps = entries.flatMap((entry) =>
+      entry.events.map((event) => ({ entry, text: fenceStepText(event, entry) ?? event.type })),
+    );
+    shell.out(
+      call.output === "json" ? entries.map((entry) => `${JSON.stringify(entry)}\n`).join("") : renderSteps(steps, shell.columns),
+    );
+  });
+
+/** At a member of an earlier release. Reading the fence then says so. */
+function unknownNoun(error: unknown): readonly EntryAnswer[] {
+  if (error instanceof Failure && error.reason === "not_found") return [];
+  throw error;
+}

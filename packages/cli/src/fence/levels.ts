@@ -1,0 +1,59 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/api/client-paths";
+import type { LevelsShown } from "@aether/core/fence/shapes";
+import type { Level } from "@aether/core/fencing/levels";
+import type { PowerStatus } from "@aether/core/power/routes";
+import type { Run } from "../shell/command.ts";
+import { Failure, usage } from "../shell/failure.ts";
+import { printable } from "../shell/printable.ts";
+import { printResult } from "../shell/result.ts";
+import type { Paint } from "../shell/shell.ts";
+import { readLevels, readPower, withNode } from "./api.ts";
+import { levelsFacts } from "./text.ts";
+
+/** `aether fence levels NODE [FILE]`. */
+export const run: Run = async (call, shell) => {
+  const file = call.args["file"];
+  if (file !== undefined && call.switched("default"))
+    throw usage("give either FILE or --default", "see: aether fence levels --help");
+  const levels = file === undefined ? null : await (await import("./levels-file.ts")).readLevelsFile(file);
+  return withNode(call, shell, async (api, node) => {
+    if (levels !== null || call.switched("default"))
+      await api.call("PUT", apiPaths.fences.setLevels(node), { body: { levels }, idempotencyKey: randomUUID() });
+    const shown = await readLevels(api, node);
+    const status = await readPower(api, node).catch((error: unknown) => {
+      if (!(error instanceof Failure)) throw error;
+      shell.err(`note: the levels were not tested: ${error.message}\n`);
+      return null;
+    });
+    const { readBy = null, readings = null } = status ?? {};
+    printResult(call, shell, { ...shown, readBy, readings }, render(shown, status, shell.paint));
+  });
+};
+
+function render(shown: LevelsShown, status: PowerStatus | null, paint: Paint): string {
+  const { levels, locked } = levelsFacts(shown);
+  const lines = shown.levels.flatMap((level, at) => {
+    const [head, reading] = [printable(`${at + 1}. ${level.type} ${targetOf(level)}`.trimEnd()), status?.readings[at]];
+    if (reading === undefined) return [head];
+    const verdict = reading.usable
+      ? paint("green", reading.power === null ? "usable" : `reads ${reading.power}`)
+      : paint("red", reading.power === null ? "PROVES NOTHING" : `${status?.readBy} CANNOT READ IT`);
+    return [head, `   ${verdict}: ${printable(reading.evidence)}`];
+  });
+  return [
+    `levels of ${shown.node}: ${levels}`,
+    lines.length === 0 ? "if it dies, its singletons wait for an operator's statement" : lines,
+    locked === "" ? [] : `locked ${printable(locked)}`,
+    shown.outdated ? `to declare them for this box: aether fence levels ${shown.node} FILE` : [],
+  ]
+    .flat()
+    .join("\n");
+}
+
+function targetOf(level: Level): string {
+  if (level.type === "lease") return `by ${level.by}`;
+  if (level.type === "redfish") return `${level.url} as ${level.user}`;
+  if (level.type === "ipmi") return `${level.host} port ${level.port} as ${level.user}`;
+  return level.type === "outlet" ? level.outlets.map(({ url }) => url).join(", ") : "";
+}

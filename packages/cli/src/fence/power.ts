@@ -1,0 +1,83 @@
+import { apiPaths } from "@aether/core/api/client-paths";
+import type { Action } from "@aether/core/power/events";
+import type { PowerRequest } from "@aether/core/power/routes";
+import type { Api } from "../context/api.ts";
+import { orNull, readCarried } from "../placement/read.ts";
+import type { Invocation, Run } from "../shell/command.ts";
+import { confirmByName } from "../shell/confirm.ts";
+import { counted } from "../shell/counted.ts";
+import { exit, Failure, usage } from "../shell/failure.ts";
+import { momentText } from "../shell/moment.ts";
+import { printable } from "../shell/printable.ts";
+import { follow } from "../shell/progress.ts";
+import { printResult } from "../shell/result.ts";
+import type { Shell } from "../shell/shell.ts";
+import { waitFor, type Probed } from "../shell/wait.ts";
+import { post, readFence, readPower, waitOutOutage, withNode } from "./api.ts";
+import { powerActions } from "./commands.ts";
+
+/** `aether node power NODE ACTION`. */
+export const run: Run = (call, shell) => {
+  const action = powerActions.find((each) => each === call.arg("action").toLowerCase());
+  if (action === undefined)
+    throw usage(
+      `${JSON.stringify(call.arg("action"))} is none of ${powerActions.join(", ")}`,
+      "for example: aether node power n2 status",
+    );
+  return withNode(call, shell, (api, node) =>
+    action === "status" ? showStatus(api, node, call, shell) : switchNode(api, node, action, call, shell),
+  );
+};
+
+const readRequest = (api: Api, node: string): Promise<PowerRequest> => api.call("GET", apiPaths.power.request(node));
+
+async function showStatus(api: Api, node: string, call: Invocation, shell: Shell): Promise<void> {
+  const [status, request] = await Promise.all([readPower(api, node), orNull(readRequest(api, node))]);
+  const switches = status.readings.filter(({ power }) => power !== null);
+  if (switches.length === 0)
+    throw new Failure(exit.rejected, `node ${node} has no power switch`, "declare one; see: aether fence levels --help");
+  const lines = [
+    `power of ${node}: ${status.power}`,
+    switches.map(({ level, power, evidence }) => `  ${level} reads ${power}: ${evidence}`),
+    request === null
+      ? []
+      : `last request: ${request.action} by ${request.requested.by}, ${request.state} at ${momentText(request.since)}`,
+  ];
+  printResult(call, shell, { ...status, request }, lines.flat().map(printable).join("\n"));
+  if (status.power === "unknown")
+    throw new Failure(exit.failed, `${status.readBy} can read no switch of ${node}`, `see: aether fence levels ${node}`);
+}
+
+async function switchNode(api: Api, node: string, action: Action, call: Invocation, shell: Shell): Promise<void> {
+  const { state, contact } = await readFence(api, node);
+  const carried = (await readCarried(api, node)).instances.length;
+  const what = `this ${action === "off" ? "cuts the power of" : "resets"} ${node} (${contact}, ${counted(carried, "instance")})`;
+  if (action !== "on") await confirmByName(shell, what, node, call.switched("yes"));
+  const { index } = await post(api, apiPaths.power.set(node), { body: { action } });
+  if (action !== "off" && (state === "requested" || state === "unproven"))
+    shell.err(`note: its open fence may switch it off again; to prevent that: aether fence cancel ${node} --because TEXT\n`);
+  else if (action === "reset" && carried > 0) shell.err("note: it has work, so it may be fenced while it boots\n");
+  if (call.switched("detach"))
+    return printResult(call, shell, { node, action, index }, `power ${action} of ${node} is requested`);
+
+  const [progress, hint] = [follow(shell), `see: aether node power ${node} status`];
+  const probe = async (): Promise<Probed<PowerRequest>> => {
+    const request = await readRequest(api, node);
+    if (request.requested.index > index)
+      throw new Failure(exit.failed, `${request.requested.by} has switched ${node} since`, hint);
+    if (request.state === "failed")
+      throw new Failure(exit.failed, `power ${action} of ${node} failed: ${printable(request.evidence)}`, hint);
+    if (request.state === "done") return { ready: request };
+    return { waiting: request.level === null ? `reading the switch of ${node}` : `${request.level} is switching ${node}` };
+  };
+  const waiting = {
+    what: `${node} is ${action}`,
+    withinMs: call.duration("timeout") ?? 300_000,
+    everyMs: 200,
+    hint: `the request stands; ${hint}`,
+    say: (text: string) => progress.say(text),
+  };
+  const done = await waitFor(waiting, () => probe().catch(waitOutOutage));
+  progress.end();
+  printResult(call, shell, done, `${node} is ${action} (${done.level}: ${printable(done.evidence)})`);
+}

@@ -1,0 +1,44 @@
+/** The steps of fences, and changes of levels, locks and power, in words. */
+import type { FenceEvent } from "@aether/core/fence/events";
+import type { FencingEvent } from "@aether/core/fencing/events";
+import type { DomainEvent } from "@aether/core/kernel/event";
+import type { PowerEvent } from "@aether/core/power/events";
+import type { EntryAnswer } from "../context/api.ts";
+
+type Event = FenceEvent | FencingEvent | PowerEvent;
+type Texts = { readonly [E in Event as E["type"]]: (event: E, by: string, at: number) => string };
+
+const delay = (until: number, at: number): string => (until > at ? `in ${Math.round((until - at) / 1_000)} s` : "now");
+const closures = { returned: "the node speaks again", replaced: "another box has its name", unneeded: "no work waits for it" };
+
+const texts: Texts = {
+  FenceRequested: ({ cause, because }, by) => `requested${cause === "operator" ? ` by ${by}` : ""}: ${because}`,
+  FenceHeld: ({ evidence }) => `held: ${evidence}`,
+  FenceResumed: ({ notBefore }, _by, at) => `no longer held; goes on ${delay(notBefore, at)}`,
+  FenceLevelStarted: ({ position, level }) => `trying level ${position + 1}, ${level}`,
+  FencePowerOffOrdered: ({ evidence }) => `cutting power: ${evidence}`,
+  FenceReadOff: ({ evidence }) => `reads off once: ${evidence}`,
+  FenceLevelFailed: ({ level, evidence }) => `${level} failed: ${evidence}`,
+  FenceUnproven: () => "unproven: no level is left",
+  FenceProven: ({ by: prover, evidence }, by) =>
+    `${prover === "operator" ? `confirmed by ${by}` : `proven by ${prover}`}: ${evidence}`,
+  FenceCancelled: ({ because }, by) => `cancelled by ${by}: ${because}`,
+  FenceClosed: ({ why }) => `closed: ${closures[why]}`,
+  FenceForgotten: () => "forgotten with its node",
+  FencingSet: ({ fencing: { levels, lock } }, by) => {
+    const types = levels === null ? "default levels" : `levels ${levels.map(({ type }) => type).join(", ") || "none"}`;
+    return `set by ${by}: ${types}; ${lock === null ? "no lock" : `locked: ${lock.because}`}`;
+  },
+  FencingRemoved: (_event, by) => `set by ${by}: default levels; no lock`,
+  PowerRequested: ({ action }, by) => `power ${action} requested by ${by}`,
+  PowerOrdered: ({ level, evidence }) => `switching by ${level}: ${evidence}`,
+  PowerObserved: ({ level, evidence }) => `observed by ${level}: ${evidence}`,
+  PowerFailed: ({ evidence }) => `switching failed: ${evidence}`,
+  PowerForgotten: () => "the last request to switch it is forgotten",
+};
+
+/** Undefined for any other event. */
+export function fenceStepText(event: DomainEvent, { actor, at }: Pick<EntryAnswer, "actor" | "at">): string | undefined {
+  if (!Object.hasOwn(texts, event.type)) return undefined;
+  return texts[event.type as Event["type"]](event as never, actor.replace(/^operator:/, ""), at);
+}

@@ -1,0 +1,101 @@
+/** What a fence waits for, and what an operator can do about it. */
+import { agents } from "../agent/state.ts";
+import { levelsOf } from "../fencing/state.ts";
+import type { World } from "../kernel/world.ts";
+import { poolOf } from "../pool/state.ts";
+import type { Hold } from "./events.ts";
+import { contactOf, incarnationOf } from "./review.ts";
+import type { Progress } from "./shapes.ts";
+import { fences, type FenceRow } from "./state.ts";
+
+export function progressOf(world: World, node: string): Progress {
+  const row = world.get(fences, node)?.row;
+  if (row === undefined || row.state === "closed") return byItself(null, closureTexts[row?.closed ?? "never"]);
+  if (row.proof !== null) {
+    const canSwitch = levelsOf(world, node).some(({ type }) => type !== "lease");
+    const next = canSwitch ? { when: "to bring it back", command: `aether node power ${node} on` } : null;
+    return { ...byItself("return", `proven by ${row.proof.by}; closes when the node is back`), next };
+  }
+  if (row.state === "cancelled") return byPerson("statement", "an operator has cancelled it", statement(node));
+  if (row.hold !== null) return held(world, node, row.hold.hold);
+  if (row.state === "requested") return byItself("delay", "waits for its first level to start");
+  const progress = attempt(world, node, row);
+  if (row.rounds === 0) return progress;
+  // The alarm stays on while the levels are tried again.
+  const cancel = { when: "the node still speaks; to give up", command: `aether fence cancel ${node} --because TEXT` };
+  return { ...progress, needsPerson: true, next: contactOf(world, node) === "reachable" ? cancel : statement(node) };
+}
+
+export const earlierBoxProgress = (node: string): Progress =>
+  byPerson("statement", "nothing proves an earlier box of this name off", statement(node));
+
+/** Why an instance of this box waits. */
+export function unprovenText(world: World, instance: string, node: string, incarnation = incarnationOf(world, node)): string {
+  const row = world.get(fences, node)?.row;
+  const isCovered = row !== undefined && row.state !== "closed" && row.incarnation === incarnation;
+  const { status, next } = isCovered ? progressOf(world, node) : { status: "none", next: statement(node) };
+  const fact = isCovered && row.state === "proven" ? `${instance} is on ${node}` : `${instance} may still run on ${node}`;
+  return `${fact} (fence: ${status})${next === null ? "" : `; ${next.when}: ${next.command}`}`;
+}
+
+const statement = (node: string) => ({
+  when: "if you know that box to be off",
+  command: `aether fence confirm ${node} --because TEXT`,
+});
+
+export function poolOfNode(world: World, node: string): string | null {
+  const agent = world.get(agents, node)?.row;
+  return agent === undefined ? null : poolOf(world, agent.profile);
+}
+
+const closureTexts = {
+  never: "it has never been fenced",
+  returned: "the node speaks again",
+  replaced: "another box has its name",
+  unneeded: "no work waits for it any more",
+};
+
+function attempt(world: World, node: string, { state, trying }: FenceRow): Progress {
+  if (state === "unproven")
+    return levelsOf(world, node).length === 0
+      ? byItself("statement", "the node has no fence level")
+      : byItself("retry", "every level has failed; they are tried again");
+  if (trying === null) return byItself("delay", "a level has failed; the next one starts");
+  if (trying.level === "lease") return byItself("lease", "waits for the lease to run out");
+  return trying.offAt === null
+    ? byItself("power", `${trying.level} is switching it off`)
+    : byItself("second-reading", `${trying.level} reads off; waits for the second reading`);
+}
+
+function held(world: World, node: string, hold: Hold): Progress {
+  // With the flag first, a node that is named like a verb is taken as a node.
+  const anyway = ["to switch it off anyway", `aether fence --because TEXT ${node}`] as const;
+  const { when: ifOff, command: confirm } = statement(node);
+  const texts: Record<Hold, readonly [status: string, when: string, command: string]> = {
+    lock: ["the node is locked", "to let it go on", `aether fence unlock ${node}`],
+    quorum: ["no quorum would be left", `bring the other members back, or ${ifOff}`, confirm],
+    maintenance: ["the node is in maintenance", ...anyway],
+    stay: ["the node runs a workload that stays", ...anyway],
+    pool: [
+      "too many nodes of the pool are silent",
+      "if the network is not at fault",
+      `aether fence --held ${poolOfNode(world, node)} --because TEXT`,
+    ],
+  };
+  const [status, when, command] = texts[hold];
+  return byPerson("guard", `held: ${status}`, { when, command });
+}
+
+const byItself = (waitsFor: Progress["waitsFor"], status: string): Progress => ({
+  waitsFor,
+  status,
+  needsPerson: false,
+  next: null,
+});
+
+const byPerson = (waitsFor: Progress["waitsFor"], status: string, next: Progress["next"]): Progress => ({
+  waitsFor,
+  status,
+  needsPerson: true,
+  next,
+});

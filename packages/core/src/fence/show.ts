@@ -1,0 +1,77 @@
+/** A node's fence and its levels for readers. */
+import { agents } from "../agent/state.ts";
+import { declaredLevels, fencings, levelsOf } from "../fencing/state.ts";
+import type { World } from "../kernel/world.ts";
+import { endsByFence, placements, type PlacementRow } from "../placement/state.ts";
+import { earlierBoxProgress, poolOfNode, progressOf } from "./progress.ts";
+import { contactOf, incarnationOf, startOf } from "./review.ts";
+import type { FenceShown, LevelsShown } from "./shapes.ts";
+import { fences } from "./state.ts";
+
+const never = {
+  state: "none",
+  since: null,
+  cause: null,
+  because: null,
+  requested: null,
+  hold: null,
+  trying: null,
+  rounds: 0,
+  failures: [],
+  proof: null,
+  closed: null,
+} as const;
+
+export function showFence(world: World, node: string): FenceShown {
+  const { row, version = 0 } = world.get(fences, node) ?? {};
+  const { state, since, cause, because, requested, hold, trying, rounds, failures, proof, closed } = row ?? never;
+  const stranded = ofEarlierBoxes(world, node);
+  const waiting = isOpen(world, node) && state !== "proven" ? needingProof(world, node) : stranded;
+  const progress = stranded.length > 0 ? earlierBoxProgress(node) : progressOf(world, node);
+  const nextTryAt = row === undefined || state === "acting" ? Infinity : startOf(world, node, row);
+  return {
+    node,
+    version,
+    state,
+    since,
+    cause,
+    because,
+    requested,
+    contact: contactOf(world, node),
+    pool: poolOfNode(world, node),
+    ...progress,
+    // Other work has moved without a proof, and a person has had the last word on a cancelled fence.
+    needsPerson:
+      progress.needsPerson && (waiting.length > 0 || hold?.hold === "pool" || (cause !== "silence" && state !== "cancelled")),
+    hold,
+    level: trying?.level ?? null,
+    nextTryAt: nextTryAt === Infinity ? null : nextTryAt,
+    rounds,
+    failures,
+    proof,
+    closed,
+    instances: waiting.map(({ workload, slot }) => `${workload}.${slot}`),
+    earlierBox: stranded.length > 0,
+  };
+}
+
+export function showLevels(world: World, node: string): LevelsShown {
+  const { levels = null, lock = null } = world.get(fencings, node)?.row ?? {};
+  const declared = declaredLevels(world, node) !== null;
+  const watchdog = world.get(agents, node)?.row.report?.state.watchdog ?? null;
+  return { node, levels: levelsOf(world, node), declared, outdated: !declared && levels !== null, lock, watchdog };
+}
+
+/** Its fence is open, or singletons wait for a statement. */
+export const isUnsettled = (world: World, node: string): boolean => isOpen(world, node) || ofEarlierBoxes(world, node).length > 0;
+
+const isOpen = (world: World, node: string): boolean => (world.get(fences, node)?.row.state ?? "closed") !== "closed";
+
+const needingProof = (world: World, node: string): readonly PlacementRow[] =>
+  world
+    .by(placements, "exclusive", node)
+    .map(({ row }) => row)
+    .filter(endsByFence);
+
+const ofEarlierBoxes = (world: World, node: string): readonly PlacementRow[] =>
+  needingProof(world, node).filter((row) => row.singleton === true && row.incarnation !== incarnationOf(world, node));

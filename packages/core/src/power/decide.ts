@@ -1,0 +1,96 @@
+/** When a node may be switched. The guards are checked at the request, and again before each order. */
+import { Evidence } from "../fence/events.ts";
+import { Guards } from "../fence/guards.ts";
+import { incarnationOf } from "../fence/review.ts";
+import { fences } from "../fence/state.ts";
+import { noSuchNode } from "../fencing/decide.ts";
+import { isNode } from "../fencing/state.ts";
+import { reject, type Command, type Decide, type Decision, type Rejection } from "../kernel/command.ts";
+import { truncated } from "../kernel/fields.ts";
+import type { World } from "../kernel/world.ts";
+import { joinedMembers, members } from "../node/state.ts";
+import { FailPower, ForgetPower, OrderPower, RecordPower, RequestPower } from "./commands.ts";
+import { PowerFailed, PowerForgotten, PowerObserved, PowerOrdered, PowerRequested, type Action } from "./events.ts";
+import { isPending, powers, switchesOf, type PowerRow } from "./state.ts";
+
+/** A request that an outage has delayed must not surprise anybody. */
+const validMinutes = 10;
+/** By then the rows show that a member is off. */
+const noticedMs = 30_000;
+
+export const powerRules = [
+  RequestPower.decidedBy((world, { id, action }, { at }) => {
+    const row = world.get(powers, id)?.row;
+    if (row === undefined || !isPending(row))
+      return (
+        refusalOf(world, id, action, at) ?? { events: [PowerRequested.of(id, { action, incarnation: incarnationOf(world, id) })] }
+      );
+    return row.action === action
+      ? { events: [] }
+      : reject(
+          "conflict",
+          `power ${row.action} of node ${id} is under way`,
+          `try again when it has ended; see: aether node power ${id} status`,
+        );
+  }),
+  OrderPower.decidedBy(
+    ofRequest((world, row, { id, level, evidence }, at) => {
+      const obstacle = obstacleOf(world, id, row, at);
+      return obstacle === undefined
+        ? { events: [PowerOrdered.of(id, { level, evidence })], answer: true }
+        : { events: [PowerFailed.of(id, { evidence: String(truncated(Evidence, obstacle)) })], answer: false };
+    }),
+  ),
+  RecordPower.decidedBy(
+    ofRequest((_world, _row, { id, level, evidence }) => ({ events: [PowerObserved.of(id, { level, evidence })] })),
+  ),
+  FailPower.decidedBy(ofRequest((_world, _row, { id, evidence }) => ({ events: [PowerFailed.of(id, { evidence })] }))),
+  ForgetPower.decidedBy((world, { id }) => {
+    const row = world.get(powers, id)?.row;
+    return { events: row === undefined || isPending(row) ? [] : [PowerForgotten.of(id, {})] };
+  }),
+];
+
+function obstacleOf(world: World, node: string, row: PowerRow, now: number): string | undefined {
+  if (row.action === "reset" && row.state === "ordered")
+    return "the reset was interrupted and may have happened, so it is not repeated";
+  if (row.incarnation !== incarnationOf(world, node)) return "another box has its name now";
+  if (now > row.requested.at + validMinutes * 60_000) return `the request is older than ${validMinutes} minutes`;
+  return refusalOf(world, node, row.action, now)?.message;
+}
+
+function refusalOf(world: World, node: string, action: Action, now: number): Rejection | null {
+  if (!isNode(world, node)) return noSuchNode(node);
+  const refusal = (why: string, hint: string) => reject("conflict", `node ${node} cannot be switched: ${why}`, hint);
+  if (switchesOf(world, node).length === 0)
+    return refusal("it has no power switch", "declare one; see: aether fence levels --help");
+  const held = new Guards(world).holdOf(node, "operator");
+  if (held?.hold === "lock") return refusal(held.evidence, `unlock it first: aether fence unlock ${node}`);
+  if (action !== "off" && world.get(fences, node)?.row.state === "acting")
+    return refusal("it is being fenced", `wait for the proof; see: aether fence show ${node}`);
+  if (action === "on") return null;
+  if (held !== null) return refusal(held.evidence, "aether cluster status shows the members");
+  const other = world.get(members, node) === undefined ? undefined : memberGoingDown(world, node, now);
+  return other === undefined
+    ? null
+    : refusal(`member ${other} is being switched, so the quorum is in doubt`, "try again in half a minute");
+}
+
+/** The guard of the quorum still counts such a member as reachable. */
+const memberGoingDown = (world: World, except: string, now: number): string | undefined =>
+  joinedMembers(world).find(({ name, contact }) => {
+    const row = world.get(powers, name)?.row;
+    if (name === except || contact !== "reachable" || row === undefined || row.action === "on") return false;
+    return isPending(row) || (row.level !== null && now < row.since + noticedMs);
+  })?.name;
+
+function ofRequest<C extends Command & { readonly request: number }>(
+  rule: (world: World, row: PowerRow, command: C, at: number) => Decision,
+): Decide<C> {
+  return (world, command, { at }) => {
+    const row = world.get(powers, command.id)?.row;
+    return row?.requested.index === command.request && isPending(row)
+      ? rule(world, row, command, at)
+      : reject("stale", `that request to switch ${command.id} has ended`);
+  };
+}

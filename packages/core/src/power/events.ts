@@ -1,0 +1,26 @@
+import * as Schema from "effect/Schema";
+import { Evidence } from "../fence/events.ts";
+import { LevelType } from "../fencing/levels.ts";
+import { defineEvent, type EventOf } from "../kernel/define.ts";
+import { Index } from "../kernel/fields.ts";
+
+const first = { v: 1, level: 3 } as const;
+
+export const Action = Schema.Literals(["on", "off", "reset"]);
+export type Action = typeof Action.Type;
+export const reading = { level: LevelType, evidence: Evidence };
+
+/** `incarnation`: of the agent; null for a member without one. */
+export const PowerRequested = defineEvent({
+  ...first,
+  type: "PowerRequested",
+  fields: { action: Action, incarnation: Schema.NullOr(Index) },
+});
+/** Committed before the order goes out, with what the switch read until then. */
+export const PowerOrdered = defineEvent({ ...first, type: "PowerOrdered", fields: reading });
+export const PowerObserved = defineEvent({ ...first, type: "PowerObserved", fields: reading });
+export const PowerFailed = defineEvent({ ...first, type: "PowerFailed", fields: { evidence: Evidence } });
+export const PowerForgotten = defineEvent({ ...first, type: "PowerForgotten", fields: {} });
+
+export const powerEvents = [PowerRequested, PowerOrdered, PowerObserved, PowerFailed, PowerForgotten];
+export type PowerEvent = EventOf<(typeof powerEvents)[number]>;

@@ -1,0 +1,133 @@
+/** The leader's controller of `aether node power`: tries the node's switches in order, until one reads as it should. */
+import type { PowerLevel } from "@aether/core/fencing/levels";
+import { FailPower, ForgetPower, OrderPower, RecordPower } from "@aether/core/power/commands";
+import { powers, switchesOf, type PowerRow } from "@aether/core/power/state";
+import type { ControllerContext, NodeController } from "../runner/controller.ts";
+import type { FencePorts } from "./level-run.ts";
+import type { PowerReading, PowerSwitch } from "./power-switch.ts";
+
+export interface PowerPorts extends Pick<FencePorts, "timers" | "gateway" | "openSwitch"> {
+  /** This member. */
+  readonly node: string;
+  readonly handOver: () => Promise<unknown>;
+}
+
+const [pollMs, barrierMs] = [1_000, 2_000];
+/** How long a switch may ignore the order, and how long it may be changing. */
+const [obeyMs, changingMs] = [30_000, 180_000];
+const [switchesMax, handOversMax] = [16, 5];
+
+export const powerController = (ports: PowerPorts): NodeController => ({
+  name: "power",
+  watches: [powers.name],
+  gapMs: 100,
+  start: (context) => {
+    const running = new Map<string, PowerRun>();
+    return {
+      reconcile: ({ due }) => {
+        for (const { id, row } of context.world.by(powers, "is", "pending")) {
+          if (running.has(id) || running.size >= switchesMax) continue;
+          const run = new PowerRun({ ...ports, ...context }, id, row);
+          running.set(id, run);
+          void run.done.finally(() => {
+            running.delete(id);
+            context.wake();
+          });
+        }
+        return due.map(({ id }) => ForgetPower.of(id, {}));
+      },
+      stop: async () => void (await Promise.all(Array.from(running.values(), (run) => run.stop()))),
+    };
+  },
+});
+
+/** It ends with a receipt, or leaves the request pending for the next run. */
+class PowerRun {
+  readonly done: Promise<void>;
+  readonly #p: PowerPorts & ControllerContext;
+  readonly #node: string;
+  readonly #row: PowerRow;
+  readonly #abort = new AbortController();
+  #isOrdered: boolean;
+  #wake: (() => void) | undefined;
+
+  constructor(p: PowerPorts & ControllerContext, node: string, row: PowerRow) {
+    [this.#p, this.#node, this.#row, this.#isOrdered] = [p, node, row, row.state === "ordered"];
+    this.done = node === p.node && row.action !== "on" ? this.#stepDown() : this.#tryLevels();
+  }
+
+  stop(): Promise<void> {
+    this.#abort.abort();
+    this.#wake?.();
+    return this.done;
+  }
+
+  /** A leader that cut its own power could write no receipt. */
+  async #stepDown(): Promise<void> {
+    for (let tries = 0; tries < handOversMax && !this.#abort.signal.aborted; tries++) {
+      await this.#p.handOver();
+      await this.#pause();
+    }
+    await this.#fail("it leads, and no other member takes over");
+  }
+
+  async #tryLevels(): Promise<void> {
+    const failures: string[] = [];
+    for (const level of switchesOf(this.#p.world, this.#node)) {
+      let power: PowerSwitch | undefined;
+      try {
+        power = await this.#p.openSwitch(this.#node, level, this.#abort.signal);
+        return await this.#switch(power, level.type);
+      } catch (error) {
+        if (this.#abort.signal.aborted) return;
+        failures.push(`${level.type}: ${error instanceof Error ? error.message : String(error)}`);
+        if (this.#row.action === "reset" && this.#isOrdered)
+          return await this.#fail(`the reset may have happened, so it is not repeated; ${failures.at(-1)}`);
+      } finally {
+        await power?.close();
+      }
+    }
+    await this.#fail(failures.join("; ") || "it has no power switch any more");
+  }
+
+  async #switch(power: PowerSwitch, level: PowerLevel["type"]): Promise<void> {
+    const [{ action, requested }, { submit, gateway }] = [this.#row, this.#p];
+    const fields = ({ evidence }: PowerReading) => ({ request: requested.index, level, evidence });
+    let reading = await power.read();
+    if (action === "reset" && reading.power === "off") return this.#fail(`it is off; switch it on instead (${reading.evidence})`);
+    if (reading.power !== action) {
+      const intent = await submit(OrderPower.of(this.#node, fields(reading)));
+      if (!intent.ok || intent.answer !== true || typeof (await gateway.barrier(barrierMs)) !== "number") return;
+      this.#abort.signal.throwIfAborted();
+      this.#isOrdered = true;
+      await power.set(action);
+      reading = await this.#observe(power, action === "off" ? "off" : "on");
+    }
+    await submit(RecordPower.of(this.#node, fields(reading)));
+  }
+
+  async #observe(power: PowerSwitch, wanted: "on" | "off"): Promise<PowerReading> {
+    for (const since = this.#p.timers.now(); ; await this.#pause()) {
+      this.#abort.signal.throwIfAborted();
+      const reading = await power.read();
+      if (reading.power === wanted) return reading;
+      const limitMs = reading.power === "changing" ? changingMs : obeyMs;
+      if (this.#p.timers.now() - since >= limitMs)
+        throw new Error(`it is not ${wanted} ${limitMs / 1_000} s after the order was accepted: ${reading.evidence}`);
+    }
+  }
+
+  async #fail(evidence: string): Promise<void> {
+    if (!this.#abort.signal.aborted)
+      await this.#p.submit(FailPower.of(this.#node, { request: this.#row.requested.index, evidence }));
+  }
+
+  async #pause(): Promise<void> {
+    if (this.#abort.signal.aborted) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const cancel = this.#p.timers.after(pollMs, resolve);
+    this.#wake = resolve;
+    await promise;
+    cancel();
+  }
+}

@@ -1,0 +1,17 @@
+import { noSuchNode } from "@aether/core/fencing/decide";
+import { isNode } from "@aether/core/fencing/state";
+import { powerRoutes } from "@aether/core/power/routes";
+import { systemClock } from "@aether/raft/driver/system-clock";
+import type { OpenSwitch } from "../fencing/power-switch.ts";
+import { readLevels } from "../fencing/read-levels.ts";
+import { readPoint, type OperationDeps } from "../gateway/operations.ts";
+import { handle, type Handler } from "./handler.ts";
+
+export const powerHandlers: readonly Handler<OperationDeps & { readonly node: string; readonly openSwitch: OpenSwitch }>[] = [
+  handle(powerRoutes.routes.status, async (d, { params: { name } }) => {
+    const at = await readPoint(d, "linearizable");
+    if (typeof at !== "number") return at;
+    if (!isNode(d.store.world, name)) return noSuchNode(name);
+    return { ...(await readLevels({ openSwitch: d.openSwitch, timers: systemClock }, d.store.world, name)), readBy: d.node };
+  }),
+];
