@@ -6,7 +6,7 @@ import { reject } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
 import { PlacementAbandoned } from "../placement/events.ts";
 import { placements } from "../placement/state.ts";
-import { CancelFence, ConfirmFence, RequestFence, RequestHealingFence } from "./commands.ts";
+import { CancelFence, ConfirmFence, RequestFence } from "./commands.ts";
 import { FenceCancelled, FenceProven, FenceRequested, type Cause } from "./events.ts";
 import { Guards } from "./guards.ts";
 import { contactOf, incarnationOf } from "./review.ts";
@@ -23,10 +23,6 @@ export const fenceRules = [
     const hint = held.hold === "lock" ? `unlock it first: aether fence unlock ${id}` : "bring the other members back first";
     return reject("conflict", `node ${id} cannot be fenced: ${held.evidence}`, hint);
   }),
-  RequestHealingFence.decidedBy((world, { id, because }, { at }) => ({
-    events:
-      contactOf(world, id) === "lost" && stateOf(world, id) === "closed" ? [requested(world, id, "healing", because, at)] : [],
-  })),
   ConfirmFence.decidedBy((world, { id, because }, { at }) => {
     const [state, contact, incarnation] = [stateOf(world, id), contactOf(world, id), incarnationOf(world, id)];
     const leaseRuns = reject("not_ready", `the lease of node ${id} may not have run out yet`, "try again in half a minute");

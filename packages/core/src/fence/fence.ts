@@ -3,13 +3,14 @@ import { defineNoun } from "../kernel/noun.ts";
 import { fenceRules } from "./decide.ts";
 import { fenceEvents } from "./events.ts";
 import { fenceRoutes } from "./routes.ts";
+import { healingRules } from "./healing.ts";
 import { evolveFence, fences } from "./state.ts";
 import { stepRules } from "./steps.ts";
 
 export const fence = defineNoun({
   ...fences,
   events: fenceEvents,
-  commands: [...fenceRules, ...stepRules],
+  commands: [...fenceRules, ...stepRules, ...healingRules],
   evolve: evolveFence,
   routes: [fenceRoutes],
 });

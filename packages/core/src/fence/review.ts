@@ -1,6 +1,7 @@
 /** The steps of a fence that follow from the rows alone. */
 import { agents, isJudged, standingOf } from "../agent/state.ts";
 import { isNode, levelsOf } from "../fencing/state.ts";
+import { instances } from "../instance/state.ts";
 import type { World } from "../kernel/world.ts";
 import { members } from "../node/state.ts";
 import { boxKey, placements } from "../placement/state.ts";
@@ -46,6 +47,13 @@ export function contactOf(world: World, node: string) {
   return agent !== undefined && isJudged(agent) ? agent.contact : (world.get(members, node)?.row.contact ?? "unknown");
 }
 
+/** Whether a member's machine has come after the fence. A member has no incarnation that would tell. */
+export function hasNewMachine(world: World, node: string, { requested }: FenceRow): boolean {
+  const machine = world.get(instances, node);
+  if (machine === undefined || machine.row.agent !== undefined || machine.index <= requested.index) return false;
+  return ["wanted", "accepted", "running", "enrolled"].includes(machine.row.state);
+}
+
 function request(world: World, node: string, now: number): FenceEvent | null {
   const agent = world.get(agents, node)?.row;
   if ((agent?.contact !== "suspected" && agent?.contact !== "lost") || !needsProof(world, node)) return null;
@@ -60,12 +68,14 @@ function needsProof(world: World, node: string): boolean {
   return world.countBy(placements, standingOf(agent) === "active" ? "movable" : "singleton", boxKey(node, agent.incarnation)) > 0;
 }
 
-function closureOf(world: World, node: string, { state, cause, incarnation }: FenceRow): typeof Closure.Type | null {
+function closureOf(world: World, node: string, row: FenceRow): typeof Closure.Type | null {
+  const { state, cause, incarnation } = row;
   if (state === "proven" && incarnation !== null && world.countBy(placements, "movable", boxKey(node, incarnation)) > 0)
     return null;
-  if (incarnation !== incarnationOf(world, node)) return "replaced";
+  if (incarnation !== incarnationOf(world, node) || hasNewMachine(world, node, row)) return "replaced";
   const isPending = pendingStates.includes(state);
   if (isPending && cause === "operator") return null;
   if (contactOf(world, node) === "reachable") return "returned";
+  if (cause === "healing" && world.get(members, node)?.row.contact === "reachable") return "returned";
   return isPending && cause === "silence" && !needsProof(world, node) ? "unneeded" : null;
 }

@@ -32,7 +32,7 @@ export const stepRules = [
     if (level === undefined) return { events: [events.FenceUnproven.of(id, { notBefore: at + retryMs(row.rounds) })] };
     const started = events.FenceLevelStarted.of(id, { step, position: row.position, level: level.type });
     if (level.type !== "lease") return { events: [started], answer: { step, power: level } satisfies Step };
-    const waitMs = leaseWaitOf(world, id, level);
+    const waitMs = row.cause === "healing" ? "a lease does not show that its machine is off" : leaseWaitOf(world, id, level);
     return typeof waitMs === "number"
       ? { events: [started], answer: { step, waitMs } satisfies Step }
       : { events: [started, events.FenceLevelFailed.of(id, { level: "lease", evidence: waitMs })] };

@@ -1,15 +1,24 @@
-/** Which lost member gets a new machine next. Agents are never healed. */
+/** Which lost member gets a new machine next. */
+import { theCluster } from "../cluster/state.ts";
+import { Guards } from "../fence/guards.ts";
+import { healingStepOf } from "../fence/healing.ts";
+import { FenceRequested } from "../fence/events.ts";
+import { isProvided } from "../fencing/state.ts";
 import { instances, type InstanceRow } from "../instance/state.ts";
 import { mayLive } from "../instance/transitions.ts";
 import type { Stored, World } from "../kernel/world.ts";
+import { hasSingleton } from "../node/holdings.ts";
 import { quorumWithout } from "../node/quorum.ts";
 import { hasJoined, type NodeRow } from "../node/state.ts";
 
 /** Since when it is lost, to this leader's knowledge, and has had its chance to come back. */
-export const lostSince = ({ at }: Stored<NodeRow>, row: InstanceRow | undefined, leadingSince: number): number =>
+export const lostSince = ({ at }: Stored<unknown>, row: InstanceRow | undefined, leadingSince: number): number =>
   Math.max(at, leadingSince, row?.state === "enrolled" ? row.since : 0);
 
-export const isStaying = ({ left, duty }: NodeRow): boolean => !left && (duty === "joining" || duty === "on-duty");
+/** Below the feature level of fences, the leader stops a lost machine by the instance's own events. */
+export const healsByFence = (world: World): boolean => (theCluster(world)?.row.featureLevel ?? 1) >= FenceRequested.level;
+
+export const isStaying = ({ left, duty }: Pick<NodeRow, "left" | "duty">): boolean => !left && (duty === "joining" || duty === "on-duty");
 
 /**
  * The one node whose machine may be taken away or made anew although it was a member: whoever is halfway comes first. Null when there is
@@ -33,8 +42,17 @@ export function nextToHeal(
   const lost = staying.filter((node) => {
     const row = rowOf(node.id);
     const isLost = node.row.contact === "lost" && row !== undefined;
-    return isLost && now - lostSince(node, row, leadingSince) >= healAfterMs;
+    return isLost && !isHeld(world, node.id, row) && now - lostSince(node, row, leadingSince) >= healAfterMs;
   });
   const begun = lost.find(({ id }) => rowOf(id)?.state !== "enrolled") ?? lost[0];
   return begun !== undefined && quorumWithout(world, begun.id).holds ? begun.id : null;
+}
+
+/** Such a member does not keep the others waiting. A machine that is gone needs no fence, but the guards hold for it too. */
+function isHeld(world: World, node: string, { state }: InstanceRow): boolean {
+  if (!healsByFence(world)) return false;
+  const guards = new Guards(world);
+  if (state === "enrolled") return healingStepOf(world, guards, node) === "held";
+  // Its singletons need their proof from the machine that they ran on.
+  return guards.holdOf(node, "healing") !== null || (isProvided(world, node) && hasSingleton(world, node));
 }

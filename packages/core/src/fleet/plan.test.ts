@@ -113,9 +113,12 @@ describe("a place without room", () => {
   });
 });
 
-describe("a lost node", () => {
+describe.each([
+  [2, ["StopInstance n2", "stop n2", "RemoveInstance n2"]],
+  [3, ["RequestHealingFence n2", "ReplaceFencedMachine n2"]],
+])("at feature level %i a lost node", (level, fencing) => {
   it("whose machine is gone gets another after two looks a window apart, and not before heal_after", () => {
-    const cloud = new ModelledCloud(3);
+    const cloud = new ModelledCloud(3, level);
     loseMachine(cloud, "n2");
     cloud.live();
     const lostAt = cloud.now;
@@ -134,7 +137,7 @@ describe("a lost node", () => {
   });
 
   it("whose machine still runs is stopped, seen stopped and removed before another is wanted", () => {
-    const cloud = new ModelledCloud(3);
+    const cloud = new ModelledCloud(3, level);
     cloud.cutOff.add("n2");
     const done = run(
       cloud,
@@ -145,9 +148,7 @@ describe("a lost node", () => {
       200,
     );
     expect(done).toEqual([
-      "StopInstance n2",
-      "stop n2",
-      "RemoveInstance n2",
+...fencing,
       "delete n2",
       "WantInstance n2",
       "ensure n2",
@@ -158,12 +159,12 @@ describe("a lost node", () => {
   });
 
   it("whose daemon answers when it is dialled keeps its machine: it lives, whatever keeps it from being heard", () => {
-    const cloud = new ModelledCloud(3);
+    const cloud = new ModelledCloud(3, level);
     cloud.cutOff.add("n2");
     cloud.awake.add("n2");
     expect(run(cloud, undefined, 400)).toEqual([]);
     cloud.awake.clear();
-    expect(run(cloud, undefined, 100)).toContain("StopInstance n2");
+    expect(run(cloud, undefined, 100)).toContain(fencing[0]);
   });
 
   it("is left alone where healing is off, where a quorum would not hold without it, and when it comes back", () => {
@@ -172,12 +173,12 @@ describe("a lost node", () => {
       (cloud: ModelledCloud) => cloud.cutOff.add("n1"),
       (cloud: ModelledCloud) => cloud.say({ type: "DrainNode", id: "n2" }),
     ]) {
-      const cloud = new ModelledCloud(3);
+      const cloud = new ModelledCloud(3, level);
       change(cloud);
       cloud.cutOff.add("n2");
-      expect(run(cloud, undefined, 200).filter((word) => /Stop|Want|Remove/.test(word))).toEqual([]);
+      expect(run(cloud, undefined, 200).filter((word) => /Fence|Stop|Want|Remove/.test(word))).toEqual([]);
     }
-    const cloud = new ModelledCloud(3);
+    const cloud = new ModelledCloud(3, level);
     cloud.cutOff.add("n2");
     run(cloud, undefined, 20);
     cloud.cutOff.clear();
@@ -185,17 +186,17 @@ describe("a lost node", () => {
   });
 
   it("that a new leader finds lost in the rows has heal_after to be heard: all may just have been switched on again", () => {
-    const cloud = new ModelledCloud(3);
+    const cloud = new ModelledCloud(3, level);
     cloud.cutOff.add("n2");
     cloud.live();
     cloud.now += 3_600_000;
     cloud.leadingSince = cloud.now;
     expect(run(cloud, undefined, 20)).toEqual([]);
-    expect(run(cloud, undefined, 10)).toContain("StopInstance n2");
+    expect(run(cloud, undefined, 10)).toContain(fencing[0]);
   });
 
   it("has heal_after to come back once its new machine is enrolled", () => {
-    const cloud = new ModelledCloud(3);
+    const cloud = new ModelledCloud(3, level);
     loseMachine(cloud, "n2");
     cloud.live();
     const act = (): void => {
@@ -206,12 +207,14 @@ describe("a lost node", () => {
     const enrolledAt = cloud.now;
     while (cloud.now < enrolledAt + 100_000) act();
     expect(cloud.rowOf("n2")).toMatchObject({ attempt: 2, state: "enrolled" });
-    while (cloud.now < enrolledAt + 400_000) act();
+    cloud.cutOff.add("n2");
+    run(cloud, undefined, 60);
+    expect(cloud.faults).toEqual([]);
     expect(cloud.rowOf("n2")?.attempt).toBeGreaterThan(2);
   });
 
   it("waits for the one that is being healed", () => {
-    const cloud = new ModelledCloud(7);
+    const cloud = new ModelledCloud(7, level);
     loseMachine(cloud, "n2");
     loseMachine(cloud, "n3");
     const order: string[] = [];
@@ -230,6 +233,29 @@ describe("a lost node", () => {
     expect(order).toEqual(["n2", "n3"]);
     expect(cloud.faults).toEqual([]);
   });
+});
+
+it("a locked member is not replaced, even if its machine is gone, and keeps no other waiting", () => {
+  const cloud = new ModelledCloud(7);
+  for (const id of ["n1", "n2"]) cloud.say({ type: "LockFencing", id, because: "under study" });
+  cloud.cutOff.add("n1");
+  for (const name of ["n2", "n3"]) loseMachine(cloud, name);
+  expect(settled(cloud).filter((word) => /Want|Replace/.test(word))).toEqual(["WantInstance n3"]);
+});
+
+it("the proof for one machine does not count for the next", () => {
+  const cloud = new ModelledCloud(3);
+  const cutOffUnlessEnrolled = (act: Act): Mishap => {
+    if (act.do !== "call" || act.call !== "enrol") return "none";
+    cloud.cutOff.clear();
+    cloud.carryOut(act, "none");
+    cloud.cutOff.add("n2");
+    return "before";
+  };
+  cloud.cutOff.add("n2");
+  run(cloud, cutOffUnlessEnrolled, 200);
+  expect(cloud.rowOf("n2")?.attempt).toBeGreaterThan(2);
+  expect(cloud.faults).toEqual([]);
 });
 
 describe("a machine that never becomes a node", () => {
@@ -299,8 +325,8 @@ function take(cloud: ModelledCloud, one: Step): void {
 describe("whatever happens, in whatever order", () => {
   it("no node has two machines, every effect has its intent, no member loses a machine that may run; in the end all is as wanted", () => {
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        const cloud = new ModelledCloud(3);
+      fc.property(fc.array(step, { maxLength: 60 }), fc.constantFrom(2, 3), (steps, level) => {
+        const cloud = new ModelledCloud(3, level);
         cloud.lagMs = 20_000;
         for (const one of steps) take(cloud, one);
         expect(cloud.faults).toEqual([]);

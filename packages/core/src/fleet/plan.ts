@@ -1,6 +1,6 @@
 /**
  * What a leader does about the machines of its nodes: a pure rule from the rows and from what it saw at the vendor's to what comes next.
- * A machine is replaced only when it is proven gone, or was stopped and seen stopped; what is not in the rows is never touched.
+ * A machine is replaced only when it is proven gone or off; what is not in the rows is never touched.
  */
 import { theCluster } from "../cluster/state.ts";
 import { RecordGone, RecordInstance, RemoveInstance, StopInstance, WantInstance } from "../instance/commands.ts";
@@ -15,7 +15,10 @@ import { choosePlace } from "./place.ts";
 import { agentAddressOf } from "../agent-protocol/endpoint.ts";
 import { agents } from "../agent/state.ts";
 import { carriesAgent, isExpectedAgent } from "../instance/agent-machine.ts";
-import { lostSince, isStaying, nextToHeal } from "./heal.ts";
+import { ReplaceFencedMachine, RequestHealingFence } from "../fence/commands.ts";
+import { Guards } from "../fence/guards.ts";
+import { healingStepOf } from "../fence/healing.ts";
+import { healsByFence, lostSince, isStaying, nextToHeal } from "./heal.ts";
 
 export interface FleetSettings {
   /** In the order in which they are preferred; never empty. */
@@ -131,6 +134,7 @@ export function managesInstances(world: World): boolean {
 
 class Planner {
   readonly #world: World;
+  readonly #guards: Guards;
   readonly #seen: FleetFacts["seen"];
   readonly #settings: FleetSettings;
   readonly #now: number;
@@ -146,6 +150,7 @@ class Planner {
 
   constructor({ world, seen, leadingSince }: FleetFacts, settings: FleetSettings, now: number, healed: string | null) {
     this.#world = world;
+    this.#guards = new Guards(world);
     this.#seen = seen;
     this.#leadingSince = leadingSince;
     this.#settings = settings;
@@ -192,7 +197,7 @@ class Planner {
     }
   }
 
-  /** Also of a name that no node has any more. A lost agent keeps its machine. */
+  /** Also of a name that no node has any more. */
   #ofAgent(name: string, row: InstanceRow | undefined): Act | null {
     const isExpected = isExpectedAgent(this.#world, name);
     if (row === undefined || !mayLive(row.state)) return isExpected && row?.held !== true ? this.#wantAgent(name, row) : null;
@@ -201,7 +206,22 @@ class Planner {
     if (row.state === "wanted") return ensure(row);
     if (row.state === "accepted") return this.#ofAccepted(row);
     if (row.state === "running") return this.#ofRunning(row, !isExpected, null);
-    return row.state === "enrolled" ? null : this.#ofLeaving(row, row.why);
+    return row.state === "enrolled" ? this.#healAgent(row) : this.#ofLeaving(row, row.why);
+  }
+
+  #healAgent(row: InstanceRow): Act | null {
+    const [agent, { healAfterMs }] = [this.#world.get(agents, row.node), this.#settings];
+    if (healAfterMs === null || agent?.row.contact !== "lost" || !isStaying(agent.row)) return null;
+    return this.#reached(lostSince(agent, row, this.#leadingSince) + healAfterMs) ? this.#heal(row) : null;
+  }
+
+  #heal({ node, attempt }: InstanceRow): Act | null {
+    const step = healingStepOf(this.#world, this.#guards, node);
+    if (step === "fence") return say(RequestHealingFence.of(node, { because: "it has been lost for longer than heal_after" }));
+    if (step === "replace") return say(ReplaceFencedMachine.of(node, { attempt }));
+    // Guards, placements and volumes change without a change of this node's rows.
+    this.#reached(this.#now + this.#windowMs);
+    return null;
   }
 
   #wantAgent(name: string, row: InstanceRow | undefined): Act | null {
@@ -291,6 +311,7 @@ class Planner {
     const isFresh = observation !== undefined && observation.state !== "absent" && this.#now - observation.at < this.#windowMs;
     // What answers is not dead, whatever keeps it from being heard: an operator is told of it, and its machine stays.
     if (this.#healed === id && isFresh && observation.isAwake !== true) {
+      if (healsByFence(this.#world)) return this.#heal(row) ?? this.#look(row, this.#windowMs, true);
       const why = `its node was lost and it is still ${observation.state}`;
       return say(StopInstance.of(id, { attempt: row.attempt, why }));
     }

@@ -22,8 +22,11 @@ export function carriesAgent(world: World, { node, agent }: InstanceRow): boolea
   return agent !== undefined && row?.token === tokenIdOf(agent.hash) && standingOf(row) === "active";
 }
 
-export const tokenCreated = (name: string, hash: string, now: number): DomainEvent =>
-  AgentTokenCreated.of(tokenIdOf(hash), { hash, name, profile: defaultProfile, uses: 1, expires: now + tokenMs });
+/** An agent that is being healed keeps its labels. */
+export function tokenCreated(world: World, name: string, hash: string, now: number): DomainEvent {
+  const profile = world.get(agents, name)?.row.profile ?? defaultProfile;
+  return AgentTokenCreated.of(tokenIdOf(hash), { hash, name, profile, uses: 1, expires: now + tokenMs });
+}
 
 /** An unused token is removed, not revoked: rounds of refusals by a vendor would fill the table. */
 export function tokenWithdrawn(world: World, { agent }: InstanceRow): readonly DomainEvent[] {

@@ -7,7 +7,7 @@ import type { World } from "../kernel/world.ts";
 import { hasJoined, members, type NodeRow } from "../node/state.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import { instances, waits, type InstanceRow } from "./state.ts";
+import { instances, removedForHealing, waits, type InstanceRow } from "./state.ts";
 import { mayLive, stateAfter, type InstanceState } from "./transitions.ts";
 import { carriesAgent, isExpectedAgent, tokenCreated, tokenWithdrawn } from "./agent-machine.ts";
 
@@ -66,7 +66,7 @@ export function decideWant(world: World, command: typeof commands.WantInstance.T
   if (row?.held === true) return reject("conflict", `node ${id} waits for an operator`, `aether node retry ${id}`);
   const intent = { attempt, zone, size, spec, why, provider };
   if (agent === undefined) return { events: [events.InstanceWanted.of(id, intent)] };
-  return { events: [events.InstanceWanted.of(id, { ...intent, agent }), tokenCreated(id, agent.hash, context?.at ?? 0)] };
+  return { events: [events.InstanceWanted.of(id, { ...intent, agent }), tokenCreated(world, id, agent.hash, context?.at ?? 0)] };
 }
 
 /** Why there can be no new machine of this attempt, or null. */
@@ -156,7 +156,7 @@ export function decideGone(world: World, command: typeof commands.RecordGone.Typ
   const { id, attempt, how } = command;
   const node = nodeOf(world, id);
   const isAwaited = node === undefined ? isExpectedAgent(world, id) : !node.left && !hasJoined(node);
-  const failedAttempts = isAwaited ? row.fruitless + 1 : 0;
+  const failedAttempts = isAwaited && row.why !== removedForHealing ? row.fruitless + 1 : 0;
   return step(row, events.InstanceGone.of(id, { attempt, how, fruitless: failedAttempts }), ["gone"], tokenWithdrawn(world, row));
 }
 

@@ -67,6 +67,9 @@ export const instances: Table<InstanceRow, "zone" | "agentZone" | "state" | "ven
 /** How `why` begins when a recovery gave the machine up without deleting it. It is stored in logs. */
 export const releasedByRecovery = "let go: the cluster was recovered";
 
+/** The `why` of a machine that has served, and so is no failed attempt. */
+export const removedForHealing = "its node was lost and is fenced";
+
 /** The agents whose machines a recovery gave up. The log does not learn when somebody deletes them. */
 export const releasedAgentMachines = (world: World): readonly string[] =>
   world

@@ -8,6 +8,7 @@ import { fences } from "@aether/core/fence/state";
 import type { Step } from "@aether/core/fence/steps";
 import { fenceStates } from "@aether/core/fence/transitions";
 import { fencings } from "@aether/core/fencing/state";
+import { instances } from "@aether/core/instance/state";
 import type { Command } from "@aether/core/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
 import { members } from "@aether/core/node/state";
@@ -24,7 +25,7 @@ const pauseMsPerFence = 2;
 
 export const fenceController = (ports: FencePorts): NodeController => ({
   name: "fences",
-  watches: [fences, fencings, agents, members, placements, pools].map(({ name }) => name),
+  watches: [fences, fencings, agents, members, instances, placements, pools].map(({ name }) => name),
   gapMs: 100,
   start: (context) => new Fencer(context, ports),
 });

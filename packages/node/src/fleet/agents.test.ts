@@ -17,7 +17,7 @@ const shutDown = (world: FleetWorld, id: string) => world.say({ type: "ShutDownA
 const members = ["n1", "n2", "n3"];
 
 describe.each(vendors)("the machines of agents at %s", (_name, vendorOf, zones) => {
-  it("are made, stay while their agent is lost, and go when it has left or is revoked", async () => {
+  it("are made, stay while their lost agent is not fenced, and go when it has left or is revoked", async () => {
     const world = await worldOf(vendorOf(1), zones);
     const leader = world.executor(1);
     scale(world, 2);

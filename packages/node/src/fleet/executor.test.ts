@@ -2,7 +2,7 @@ import { windowMs } from "@aether/core/fleet/plan";
 import { conditionsOf } from "@aether/core/instance-condition/state";
 import { value as reveal } from "effect/Redacted";
 import { describe, expect, it } from "vitest";
-import { aws, hetzner, nodesAt, onDuty, settle, turn, vendors, worldOf } from "./testing/vendors.ts";
+import { aws, hetzner, nodesAt, onDuty, settle, turn, vendors, worldAtLevel2, worldOf } from "./testing/vendors.ts";
 
 describe.each(vendors)("the leader's executor on %s", (_, vendorOf, zones) => {
   it("scales up and down, and calls nobody while all is as wanted", async () => {
@@ -29,7 +29,7 @@ describe.each(vendors)("the leader's executor on %s", (_, vendorOf, zones) => {
 
   it("replaces the machine that was destroyed, and the one that is cut off only after it is stopped", async () => {
     const vendor = vendorOf(2);
-    const world = await worldOf(vendor, zones);
+    const world = await worldAtLevel2(vendor, zones);
     const executor = world.executor(1);
     vendor.destroy("n2");
     await settle(world, executor);
@@ -50,7 +50,7 @@ describe.each(vendors)("the leader's executor on %s", (_, vendorOf, zones) => {
 describe("a leader's executor", () => {
   it("leaves the machine of a lost node alone while its daemon answers, and tells of it", async () => {
     const vendor = hetzner(9);
-    const world = await worldOf(vendor, ["fsn1"]);
+    const world = await worldAtLevel2(vendor, ["fsn1"]);
     const executor = world.executor(1);
     world.cutOff.add("n3");
     world.isAwake = true;
@@ -64,7 +64,7 @@ describe("a leader's executor", () => {
   it("ends a spot machine that is cut off, where the vendor cannot stop it, before it makes another", async () => {
     const plain = aws(11);
     const vendor = { ...plain, machine: { ...plain.machine, spot: true } };
-    const world = await worldOf(vendor, ["eu-central-1a"]);
+    const world = await worldAtLevel2(vendor, ["eu-central-1a"]);
     const executor = world.executor(1);
     world.cutOff.add("n3");
     while (world.rowOf("n3")?.attempt === 1) await settle(world, executor, 1);

@@ -10,6 +10,8 @@ import { instances, type InstanceRow } from "@aether/core/instance/state";
 import type { Command } from "@aether/core/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
 import { agents } from "@aether/core/agent/state";
+import { fences } from "@aether/core/fence/state";
+import { fencings } from "@aether/core/fencing/state";
 import { members } from "@aether/core/node/state";
 import type { Log } from "../process/log.ts";
 import { BackOff } from "../runner/back-off.ts";
@@ -50,7 +52,7 @@ export interface ExecutorParts extends ControllerContext {
 }
 
 /** The nouns whose ids are names of nodes that may have an instance. */
-export const plannedNouns = [members.name, agents.name, instances.name];
+export const plannedNouns = [members.name, agents.name, instances.name, fences.name, fencings.name];
 /** Calls to the vendor at once. */
 export const atOnce = 4;
 const refusedMs = [500, 10_000] as const;

@@ -4,7 +4,7 @@ import type { FaultPlan } from "@aether/cloud/testing/http-fake";
 import { describe, expect, it } from "vitest";
 import type { SteppedLeader } from "./testing/stepped-leader.ts";
 import type { FleetWorld } from "./testing/fleet-world.ts";
-import { nodesAt, settle, turn, vendors, worldOf } from "./testing/vendors.ts";
+import { nodesAt, settle, turn, vendors, worldAtLevel2 } from "./testing/vendors.ts";
 
 const faults = [...networkFaults, ...killFaults].map(([, fault]) => fault);
 const schedule = fc.array(fc.option(fc.constantFrom<Fault>(...faults), { freq: 4 }), { maxLength: 12 });
@@ -90,7 +90,7 @@ describe.each(vendors)(
         await fc.assert(
           fc.asyncProperty(fc.array(step, { maxLength: 25 }), schedule, fc.nat(), async (steps, planned, seed) => {
             const vendor = vendorOf(seed);
-            const world = await worldOf(vendor, zones);
+            const world = await worldAtLevel2(vendor, zones);
             const run = new Schedule(world, planned);
             for (const one of steps) {
               await run.take(one);

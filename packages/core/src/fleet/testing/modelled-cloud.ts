@@ -3,6 +3,8 @@
  * machine for each attempt and would make two for a node if it were asked to. Every effect checks that its intent was there before it.
  */
 import { isRejection, type Command } from "../../kernel/command.ts";
+import { fences } from "../../fence/state.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
 import { makePlainWorld, type PlainWorld } from "../../kernel/plain-world.ts";
 import type { InstanceRow } from "../../instance/state.ts";
 import type { NodeRow } from "../../node/state.ts";
@@ -24,6 +26,10 @@ export interface Machine {
 /** What may happen to a call: it fails before or after it was done, or the vendor refuses. */
 export type Mishap = "none" | "before" | "after" | "Capacity" | "Quota";
 
+/** Makes a new cluster one of this feature level. */
+export const atLevel = (events: readonly DomainEvent[], featureLevel: number): readonly DomainEvent[] =>
+  events.map((event) => (event.type === "ClusterInitialised" ? { ...event, featureLevel } : event));
+
 export class ModelledCloud {
   readonly world: PlainWorld = makePlainWorld(registry);
   readonly machines: Machine[] = [];
@@ -39,7 +45,10 @@ export class ModelledCloud {
   /** Those among them whose daemons show their certificate when they are dialled. */
   readonly awake = new Set<string>();
 
-  constructor(size: number) {
+  readonly #level: number;
+
+  constructor(size: number, level = 3) {
+    this.#level = level;
     const members = firstMembers(size);
     this.say({ type: "InitialiseCluster", id: "home", clusterId, size, provider: "gcp", configuration: {}, members });
     for (const { name, member } of members) this.say({ type: "AdmitNode", id: name, member });
@@ -60,7 +69,7 @@ export class ModelledCloud {
     const actor = type.roles.includes("operator") ? operator : memberOf(command.id);
     const decision = type.decide(this.world, command, { actor, at: this.now, bits: "0".repeat(32) });
     if (isRejection(decision)) return decision.reason;
-    this.world.apply(decision.events, { at: this.now, actor });
+    this.world.apply(atLevel(decision.events, this.#level), { at: this.now, actor });
     return null;
   }
 
@@ -107,6 +116,17 @@ export class ModelledCloud {
       if (isUp && current?.duty === "joining") this.say({ type: "AdmitNode", id: name, member: current.member });
       if (current?.address !== null) this.say({ type: "RecordContact", id: name, contact: isUp ? "reachable" : "lost" });
     }
+    for (const { id } of this.world.all(fences)) this.#fence(id);
+  }
+
+  /** One step of the controller of fences. */
+  #fence(id: string): void {
+    this.say({ type: "ReviewFences", id, names: [id] });
+    const row = this.world.get(fences, id)?.row;
+    if (row === undefined || row.trying === null) return void this.say({ type: "StartFenceLevel", id });
+    const running = this.livingOf(id).find(({ state }) => state === "running");
+    if (running !== undefined && row.trying.ordered) running.state = "stopped";
+    else this.say({ type: running === undefined ? "RecordFenceOff" : "OrderFencePowerOff", id, step: row.step, evidence: "" });
   }
 
   #make(o: { readonly node: string; readonly attempt: number; readonly zone: string }): Machine {

@@ -8,7 +8,7 @@ import { containerName, pidFile } from "./container/podman.ts";
 import { Launcher, launchOf, leaderOf } from "./launcher.ts";
 import { isAlive, processOf, sendSignal, type ProcessStat } from "./processes.ts";
 
-const killMs = 10_000;
+const killMs = 30_000;
 
 export const allProcesses = (): readonly ProcessStat[] =>
   namesIn("/proc", /^\d+$/)

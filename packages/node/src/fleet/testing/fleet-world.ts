@@ -8,6 +8,7 @@ import { specDigest } from "@aether/cloud/derivation";
 import type { FaultPlan } from "@aether/cloud/testing/http-fake";
 import type { VirtualClock } from "@aether/cloud/testing/virtual-clock";
 import type { FleetSettings } from "@aether/core/fleet/plan";
+import { atLevel } from "@aether/core/fleet/testing/modelled-cloud";
 import type { InstanceRow } from "@aether/core/instance/state";
 import { isRejection, reject, type Command } from "@aether/core/kernel/command";
 import { makePlainWorld, type PlainWorld } from "@aether/core/kernel/plain-world";
@@ -52,6 +53,8 @@ export class FleetWorld {
   /** Whom a quorum follows. */
   leader = 1;
   term = 1;
+  /** The cluster begins at this feature level. */
+  level = 3;
   /** Nodes that nobody can reach though their machines run. */
   readonly cutOff = new Set<string>();
   /** Whether their daemons answer all the same when they are dialled. */
@@ -105,7 +108,7 @@ export class FleetWorld {
     const as = type.roles.includes("operator") ? operator : { ...actor, name: ownNamed.has(input.type) ? input.id : actor.name };
     const decision = type.decide(this.world, command, { actor: as, at: this.vendor.clock.now(), bits: "0".repeat(32) });
     if (isRejection(decision)) return { ok: false, rejection: decision, leader: this.leader };
-    if (decision.events.length > 0) this.world.apply(decision.events, { at: this.vendor.clock.now(), actor: as });
+    if (decision.events.length > 0) this.world.apply(atLevel(decision.events, this.level), { at: this.vendor.clock.now(), actor: as });
     const { index } = this.world;
     return { ok: true, index, version: 1, changed: decision.events.length > 0, replayed: false, answer: decision.answer };
   }
