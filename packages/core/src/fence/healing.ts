@@ -33,14 +33,14 @@ export const healingRules = [
   }),
 ];
 
-/** `held`: by a guard, a volume or an operator. `wait`: for the fence, or for the node's placements to end. */
+/** `held`: by a guard, a volume, an operator or failed levels. `wait`: for the fence, or for the node's placements to end. */
 export function healingStepOf(world: World, guards: Guards, node: string): "fence" | "wait" | "held" | "replace" {
   const [fence, incarnation] = [world.get(fences, node)?.row, incarnationOf(world, node)];
   const isLost = contactOf(world, node) === "lost" && (world.get(members, node)?.row.contact ?? "lost") === "lost";
   if (!isLost || fence?.state === "cancelled" || volumesOn(world, node).length > 0) return "held";
   // Also under a guard: the fence then tells the operator what holds it.
   if (fence === undefined || fence.state === "closed") return "fence";
-  if (guards.holdOf(node, "healing") !== null) return "held";
+  if (guards.holdOf(node, "healing") !== null || (fence.proof === null && fence.rounds > 0)) return "held";
   if (fence.state !== "proven" || fence.incarnation !== incarnation || hasNewMachine(world, node, fence)) return "wait";
   if (incarnation !== null && world.countBy(placements, "movable", boxKey(node, incarnation)) > 0) return "wait";
   return fence.proof?.by === "lease" ? "fence" : "replace";

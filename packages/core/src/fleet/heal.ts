@@ -12,13 +12,14 @@ import { quorumWithout } from "../node/quorum.ts";
 import { hasJoined, type NodeRow } from "../node/state.ts";
 
 /** Since when it is lost, to this leader's knowledge, and has had its chance to come back. */
-export const lostSince = ({ at }: Stored<unknown>, row: InstanceRow | undefined, leadingSince: number): number =>
+export const lostSince = ({ at }: Stored, row: InstanceRow | undefined, leadingSince: number): number =>
   Math.max(at, leadingSince, row?.state === "enrolled" ? row.since : 0);
 
 /** Below the feature level of fences, the leader stops a lost machine by the instance's own events. */
 export const healsByFence = (world: World): boolean => (theCluster(world)?.row.featureLevel ?? 1) >= FenceRequested.level;
 
-export const isStaying = ({ left, duty }: Pick<NodeRow, "left" | "duty">): boolean => !left && (duty === "joining" || duty === "on-duty");
+export const isStaying = ({ left, duty }: Pick<NodeRow, "left" | "duty">): boolean =>
+  !left && (duty === "joining" || duty === "on-duty");
 
 /**
  * The one node whose machine may be taken away or made anew although it was a member: whoever is halfway comes first. Null when there is

@@ -147,14 +147,7 @@ describe.each([
       },
       200,
     );
-    expect(done).toEqual([
-...fencing,
-      "delete n2",
-      "WantInstance n2",
-      "ensure n2",
-      "RecordInstance n2",
-      "enrol n2",
-    ]);
+    expect(done).toEqual([...fencing, "delete n2", "WantInstance n2", "ensure n2", "RecordInstance n2", "enrol n2"]);
     expect(cloud.faults).toEqual([]);
   });
 

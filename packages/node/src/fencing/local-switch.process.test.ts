@@ -8,6 +8,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { agentFoldersOf, memberRegistryOf } from "@aether/cloud/local/layout";
 import { hasDied } from "@aether/cloud/local/member-watch";
 import { readRecord, writeRecord } from "@aether/cloud/local/registry";
+import { DeadmanProcess } from "../agent/deadman/deadman-process.ts";
 import { keyDigest } from "../agent/keys.ts";
 import type { AgentIdentity } from "../agent/ports.ts";
 import { confine } from "../agent/runtime/cgroups.ts";
@@ -56,8 +57,11 @@ async function stage() {
 
 it.each(["as this machine allows", "without cgroups"])("off kills a paused node with all its work, %s", async (how) => {
   const { power, dataDir, daemons, work } = await stage();
+  const deadman = new DeadmanProcess(dataDir);
+  deadman.write("lease", "0 0\n");
+  expect(await deadman.ensure(null)).toBe(true);
   if (how === "without cgroups") vi.mocked(confine).mockReturnValueOnce({ cgroups: [], shimCgroup: "", unenforced: [] });
-  const all = [await work(), ...(await daemons()), ...workIn(dataDir).processes];
+  const all = [await work(), deadman.id!, ...(await daemons()), ...workIn(dataDir).processes];
   for (const { pid } of all.filter(isAlive)) process.kill(pid, "SIGSTOP");
   expect(await power.read()).toMatchObject({ power: "on" });
   await power.set("off");

@@ -8,9 +8,12 @@ import { powerInstance, processOfInstance, type InstanceOptions } from "@aether/
 import { agentFoldersOf, memberRegistryOf } from "@aether/cloud/local/layout";
 import { holderOf } from "@aether/cloud/local/lock";
 import { readRecord, recordPath, type InstanceRecord } from "@aether/cloud/local/registry";
+import { DeadmanProcess } from "../agent/deadman/deadman-process.ts";
 import { lockName } from "../agent/folder.ts";
 import { keyDigest } from "../agent/keys.ts";
 import { allProcesses, cutWork, killUntilNone, wordsOf, workIn } from "../agent/runtime/cut-power.ts";
+import { endService } from "../agent/runtime/cgroups.ts";
+import { isAlive, signalGroup } from "../agent/runtime/processes.ts";
 import { agentFolder } from "../configuration/agent-folder.ts";
 import { agentNodeOptions, daemonNodeOptions } from "../process/node-options.ts";
 import { become, ownCommandLine } from "../release/program.ts";
@@ -71,6 +74,7 @@ class LocalSwitch implements PowerSwitch {
       if (daemon !== null) running.push(`its ${part} (pid ${daemon.pid})`);
       else if (this.#helpers(part, record).length > 0) running.push(`a helper of its ${part}`);
     }
+    if (isAlive(new DeadmanProcess(this.#dataDir).id)) running.push("its deadman");
     const { processes, unconfined } = workIn(this.#dataDir);
     if (processes.length > 0) running.push(`${processes.length} of its workloads' processes`);
     if (running.length > 0) return { power: "on", evidence: `this computer runs ${running.join(", ")}` };
@@ -97,10 +101,19 @@ class LocalSwitch implements PowerSwitch {
   async #kill(part: Part, record: InstanceRecord): Promise<void> {
     await powerInstance(this.#options(part), record, "stop-hard");
     await killUntilNone(() => this.#helpers(part, record));
-    if (part === "agent") await agentFolder(this.#dataDir).locked(() => cutWork(this.#dataDir));
+    if (part === "agent") await agentFolder(this.#dataDir).locked(() => this.#killWork());
   }
 
-  /** What a daemon has started for itself, such as the deadman or a release on trial. */
+  async #killWork(): Promise<void> {
+    await cutWork(this.#dataDir);
+    const deadman = new DeadmanProcess(this.#dataDir);
+    // One that feeds a watchdog must disarm it, or the whole computer would be reset.
+    if (deadman.watchdog === null && isAlive(deadman.id)) signalGroup(deadman.id, "SIGKILL");
+    await deadman.dismiss();
+    endService(this.#dataDir);
+  }
+
+  /** What a daemon has started for itself, such as a release on trial. */
   #helpers(part: Part, { id, name }: InstanceRecord) {
     const config = join(this.#node.nodesDir, name, "node.json");
     return allProcesses().filter(({ pid }) => {

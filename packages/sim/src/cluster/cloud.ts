@@ -6,6 +6,7 @@ import type { CloudError, Instance, InstanceId, InstanceSpec, InstanceState } fr
 import { AdoptInstance } from "@aether/core/instance/commands";
 import type { Command } from "@aether/core/kernel/command";
 import { secretHash } from "@aether/node/agent/keys";
+import { CloudSwitch, type CloudSwitchParts } from "@aether/node/fencing/cloud-switch";
 import { makeCall, placesBeside } from "@aether/node/fleet/calls";
 import type { CloudPort } from "@aether/node/fleet/controller";
 import { callback, fail, succeed, type Effect } from "effect/Effect";
@@ -93,6 +94,15 @@ export class SimCloud {
     };
   }
 
+  switchOf(
+    process: Process,
+    member: Pick<CloudSwitchParts, "world" | "own" | "now">,
+    node: string,
+    signal: AbortSignal,
+  ): CloudSwitch {
+    return new CloudSwitch({ ...this.#callParts(process), ...member, pace, close: () => Promise.resolve() }, node, signal);
+  }
+
   #callParts(process: Process): Omit<Parameters<typeof makeCall>[0], "hasOtherPlace"> {
     return {
       compute: {
@@ -154,7 +164,9 @@ export class SimCloud {
   #end(id: string, state: "stopped" | "deleted"): boolean {
     const machine = this.#machines.get(id);
     if (machine === undefined || machine.state === "deleted") return false;
-    this.#checkIntent(machine, state === "stopped" ? "InstanceStopWanted" : "InstanceRemovalWanted");
+    const isFenced =
+      state === "stopped" && this.#cluster.history.eventsOf("FencePowerOffOrdered").some((order) => order.id === machine.node);
+    if (!isFenced) this.#checkIntent(machine, state === "stopped" ? "InstanceStopWanted" : "InstanceRemovalWanted");
     const node = this.#cluster.nodes.find(({ name }) => name === machine.node);
     hold(!machine.enrolled || node?.leaving !== false, "a machine that is in use stays", () => `${id} is ${state}`);
     if (machine.enrolled) node?.leave();
@@ -177,6 +189,7 @@ function instanceOf(machine: Machine, state: InstanceState): Instance {
     name: machine.node,
     state,
     rawState: state,
+    ...(state === "stopped" && { power: "off" }),
     address: addressOf(machine.node),
     labels: {},
     facts: {},

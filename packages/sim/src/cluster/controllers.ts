@@ -1,4 +1,6 @@
 /** Starts the daemon's list of controllers on a simulated node. */
+import { instances } from "@aether/core/instance/state";
+import type { OpenSwitch } from "@aether/node/fencing/power-switch";
 import type { LeaderDutiesOptions } from "@aether/node/controllers/leader-duties";
 import { makeRefusalLedger, type RefusalLedger } from "@aether/node/gateway/refusals";
 import { makeLog } from "@aether/node/process/log";
@@ -38,8 +40,12 @@ export function startControllers(parts: StartParts, running: Running): void {
   if ("makeLeaderDuties" in node.build) return pollDuties(parts, node.build as PollingBuild, options);
   const liveness = new Liveness({ store, gateway: running.gateway, timers: clock });
   cluster.onRuns(parts, running, liveness);
+  const otherSwitch: OpenSwitch = () => Promise.reject(new Error("no switch answers"));
   node.build.startControllers({
-    openSwitch: () => Promise.reject(new Error("no switch answers")),
+    openSwitch: async (name, level, signal) =>
+      level.type === "provider" && store.world.get(instances, name) !== undefined
+        ? cluster.cloud.switchOf(parts.process, { world: store.world, own: node.name, now: () => clock.wall() }, name, signal)
+        : otherSwitch(name, level, signal),
     ...options,
     liveness,
     askAgents: (question) => cluster.askAgents(parts, question),

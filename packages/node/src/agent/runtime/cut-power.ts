@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { namesIn, textIn } from "../telemetry/reading.ts";
-import { endService, killAll, pidsIn } from "./cgroups.ts";
+import { killAll, pidsIn } from "./cgroups.ts";
 import { containerName, pidFile } from "./container/podman.ts";
 import { Launcher, launchOf, leaderOf } from "./launcher.ts";
 import { isAlive, processOf, sendSignal, type ProcessStat } from "./processes.ts";
@@ -42,7 +42,6 @@ export async function cutWork(dataDir: string): Promise<void> {
   );
   const launcher = new Launcher(dataDir);
   for (const task of tasks) await launcher.remove(task);
-  endService(dataDir);
 }
 
 /** `find` is asked again, because a process may have forked meanwhile. */

@@ -108,7 +108,12 @@ const joinsOf = (machine: MachineSpec): Promise<Joins> => {
   return known;
 };
 
-export async function worldOf(vendor: Vendor, zones: readonly string[], sizes = [vendor.machine.size], level = 3): Promise<FleetWorld> {
+export async function worldOf(
+  vendor: Vendor,
+  zones: readonly string[],
+  sizes = [vendor.machine.size],
+  level = 3,
+): Promise<FleetWorld> {
   const joins = await joinsOf(vendor.machine);
   const world = new FleetWorld(vendor, joins, { zones, sizes, healAfterMs: 120_000 });
   world.level = level;
