@@ -55,9 +55,8 @@ export class CloudSwitch implements PowerSwitch {
     const instance = await this.#get(id);
     if (action === "off") return instance === null || instance.state === "deleting" ? undefined : this.#switchOff(instance);
     if (instance === null) throw new Error(`${provider} has no machine ${id} any more`);
-    // The vendors' reboots may ask the guest first. But a member that has stopped its own machine cannot start it.
-    const reset: readonly PowerAction[] =
-      this.#node === this.#p.own || instance.canStop === false ? ["reboot"] : ["stop-hard", "start"];
+    // The vendors' reboots may ask the guest first.
+    const reset: readonly PowerAction[] = instance.canStop === false ? ["reboot"] : ["stop-hard", "start"];
     for (const step of action === "on" ? ["start" as const] : reset) await this.#call(this.#p.compute.power(id, step));
   }
 

@@ -40,7 +40,7 @@ async function stage() {
   const program = { node: process.execPath, entry };
   for (const [at, dir] of registries.entries())
     await writeRecord(dir, { ...record, id: `n2.${basename(root)}${at}`, power: "off", process: null, program });
-  const node = { root, nodesDir: join(root, "nodes"), name: "n2", isMember: true, isOwn: false, key, bootMs: 0 };
+  const node = { root, nodesDir: join(root, "nodes"), name: "n2", isMember: true, key, bootMs: 0 };
   const power = await openLocalSwitch(node, never);
   onTestFinished(() => power.set("off").then(() => rmSync(root, { recursive: true })));
   await power.set("on");
@@ -72,13 +72,13 @@ it.each(["as this machine allows", "without cgroups"])("off kills a paused node 
   });
 });
 
-it("a node whose daemons have died is on while its work runs, and a reset starts it without that work", async () => {
+it("a node whose daemons have died is not off while its work runs, and a reset starts it without that work", async () => {
   const { power, registries, daemons, work } = await stage();
   const child = await work();
   for (const { pid } of await daemons()) process.kill(pid, "SIGKILL");
   await expect
     .poll(() => power.read(), patiently)
-    .toEqual({ power: "on", evidence: expect.stringMatching(/runs \d+ of its workloads/) });
+    .toEqual({ power: "changing", evidence: expect.stringMatching(/runs \d+ of its workloads/) });
   expect(await hasDied(registries[0], "n2")).toBe(true);
   await power.set("reset");
   expect([child, ...(await daemons())].map(isAlive)).toEqual([false, true, true]);

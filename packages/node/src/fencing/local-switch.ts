@@ -16,7 +16,6 @@ import { endService } from "../agent/runtime/cgroups.ts";
 import { isAlive, signalGroup } from "../agent/runtime/processes.ts";
 import { agentFolder } from "../configuration/agent-folder.ts";
 import { agentNodeOptions, daemonNodeOptions } from "../process/node-options.ts";
-import { become, ownCommandLine } from "../release/program.ts";
 import type { PowerReading, PowerSwitch } from "./power-switch.ts";
 
 export interface LocalNode {
@@ -25,8 +24,6 @@ export interface LocalNode {
   readonly nodesDir: string;
   readonly name: string;
   readonly isMember: boolean;
-  /** This very process is its member. */
-  readonly isOwn: boolean;
   /** Of its agent; null without one. */
   readonly key: string | null;
   /** An agent that somebody has just started gets this long to speak, before the switch is read. */
@@ -66,18 +63,21 @@ class LocalSwitch implements PowerSwitch {
 
   async read(): Promise<PowerReading> {
     const running: string[] = [];
+    // Without one of its daemons it is on its way down, and an order to switch it on has work to do.
+    let power: PowerReading["power"] = "on";
     for (const part of this.#parts) {
       const record = await this.#record(part);
       // Somebody may have started the agent by hand.
       const holder = part === "agent" ? await holderOf(join(this.#dataDir, lockName)) : null;
       const daemon = processOfInstance(this.#options(part), record) ?? holder;
+      if (daemon === null) power = "changing";
       if (daemon !== null) running.push(`its ${part} (pid ${daemon.pid})`);
       else if (this.#helpers(part, record).length > 0) running.push(`a helper of its ${part}`);
     }
     if (isAlive(new DeadmanProcess(this.#dataDir).id)) running.push("its deadman");
     const { processes, unconfined } = workIn(this.#dataDir);
     if (processes.length > 0) running.push(`${processes.length} of its workloads' processes`);
-    if (running.length > 0) return { power: "on", evidence: `this computer runs ${running.join(", ")}` };
+    if (running.length > 0) return { power, evidence: `this computer runs ${running.join(", ")}` };
     const work =
       unconfined === 0
         ? "its workloads' cgroups are empty"
@@ -88,12 +88,10 @@ class LocalSwitch implements PowerSwitch {
   /** The member goes off last, because it may be this process. */
   async set(action: "on" | "off" | "reset"): Promise<void> {
     this.#signal.throwIfAborted();
-    const resetsItself = action === "reset" && this.#node.isOwn;
-    const parts = this.#parts.filter((part) => !resetsItself || part !== "member");
+    const parts = this.#parts;
     if (action !== "on") for (const part of parts.toReversed()) await this.#locked(part, (record) => this.#kill(part, record));
     if (action !== "off")
       for (const part of parts) await this.#locked(part, (record) => powerInstance(this.#options(part, record), record, "start"));
-    if (resetsItself) throw new Error(`the member cannot restart itself: ${become(ownCommandLine())}`);
   }
 
   close = (): Promise<void> => Promise.resolve();

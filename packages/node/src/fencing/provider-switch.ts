@@ -69,7 +69,6 @@ export class MemberProvider {
       nodesDir: dirname(dirname(dataDir)),
       name,
       isMember: world.get(members, name)?.row.left === false,
-      isOwn: name === node.name,
       key: agent !== undefined && isJudged(agent) ? agent.key : null,
       bootMs: fence?.state === "acting" && fence.cause === "silence" ? localBootMs : 0,
     };
