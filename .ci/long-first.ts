@@ -23,6 +23,7 @@ const long = [
   "cloud/commands.process",
   "sim/src/soak/slice",
   "first-release.process",
+  "singletons.process",
   "chaos/chaos.process",
   "large-restore.process",
   "drill.process",

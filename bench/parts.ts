@@ -5,6 +5,7 @@ import { measureBackup } from "./backup.ts";
 import { measureBringBack } from "./bring-back.ts";
 import { measureClouds } from "./clouds.ts";
 import { measureFailover } from "./failover.ts";
+import { measureFencing } from "./fencing/measure.ts";
 import { measureGrowth } from "./growth.ts";
 import { measureGuards } from "./guards.ts";
 import { measureLists } from "./lists.ts";
@@ -86,6 +87,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 1.5,
     scene: null,
     measure: measureStartup,
+  }),
+  part({
+    name: "fencing",
+    about: "a node's death until its 1, 50 or 500 workloads serve elsewhere, by power-off and by lease",
+    minutes: 6.5,
+    quickMinutes: 1.5,
+    scene: null,
+    measure: measureFencing,
   }),
   part({
     name: "memory",

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { AgentsData } from "./agents/figures.ts";
 import type { AuctionsData } from "./auctions/figures.ts";
+import type { FencingData } from "./fencing/figures.ts";
 import type { StartupData } from "./startup/figures.ts";
 import type { LoadResult } from "./load.ts";
 import type { Costs } from "./process-costs.ts";
@@ -226,6 +227,7 @@ export interface Results {
   readonly agents: AgentsData;
   readonly auctions: AuctionsData;
   readonly startup: StartupData;
+  readonly fencing: FencingData;
   readonly failover: FailoverData;
   readonly restart: RestartData;
   readonly memory: MemoryData;

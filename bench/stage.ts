@@ -10,6 +10,8 @@ import { fill } from "./fill.ts";
 import { residentMiB } from "./process-costs.ts";
 import { roomyBuild } from "./roomy-build.ts";
 
+type Stoppable = Pick<BenchCluster, "stop">;
+
 export interface NamedCluster {
   readonly name: string;
   readonly cluster: BenchCluster;
@@ -41,7 +43,7 @@ export class Stage {
   readonly options: BenchOptions;
   readonly #folder = mkdtempSync(join(tmpdir(), "aether-bench-"));
   readonly #scenes = new Map<Scene, readonly SceneSide[]>();
-  readonly #running = new Set<BenchCluster>();
+  readonly #running = new Set<Stoppable>();
   readonly #withEtcd: boolean;
   /** Rows that the wide scene holds by now: bench/k0 and on. */
   rowsOfWide = 0;
@@ -97,21 +99,22 @@ export class Stage {
     signs = false,
   ): Promise<AetherCluster> {
     say(`starting three members of ${program}`);
-    return this.#watch(await startAether(program, nodeArguments, signs));
+    return this.watch(await startAether(program, nodeArguments, signs));
   }
 
   async #etcd(): Promise<BenchCluster> {
     say("building etcd's load program and starting three members of etcd");
     mkdirSync(this.#folder, { recursive: true });
-    return this.#watch(await startEtcd(mkdtempSync(join(this.#folder, "etcd-"))));
+    return this.watch(await startEtcd(mkdtempSync(join(this.#folder, "etcd-"))));
   }
 
-  #watch<C extends BenchCluster>(cluster: C): C {
+  /** It is ended with the stage at the latest. */
+  watch<C extends Stoppable>(cluster: C): C {
     this.#running.add(cluster);
     return cluster;
   }
 
-  async end(cluster: BenchCluster): Promise<void> {
+  async end(cluster: Stoppable): Promise<void> {
     this.#running.delete(cluster);
     await cluster.stop();
   }

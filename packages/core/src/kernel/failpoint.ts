@@ -6,6 +6,17 @@
  * Off the hot path `await failpoints.at?.("beforeFlush")` says the same in fewer words.
  */
 
+/** The steps of a fence, on the leader. */
+export const fenceFailpointPlaces = {
+  beforeFenceLevel: "a fence is requested, and its next level is due",
+  afterFenceLevel: "the level's start is committed; no switch has been read",
+  beforeFencePowerOff: "the order to cut the power is committed, and has not gone out",
+  afterFencePowerOff: "the switch has taken the order; no reading is committed",
+  afterFenceReadOff: "the first of the two readings is committed",
+  beforeFenceExpiry: "the lease has been waited out; the proof is not committed",
+  afterFenceProof: "the proof by a switch is committed; the work may not have moved",
+} as const;
+
 /** Every place by name, with what is already durable when it is reached. */
 export const failpointPlaces = {
   beforeAppendSync: "a group of log entries, term or vote is about to be written and synced",
@@ -43,6 +54,7 @@ export const failpointPlaces = {
   beforeRetire: "a folder that may not be used any more is about to be moved aside",
   duringRetire: "one of its parts has been moved aside",
   afterRetire: "all of it has been moved aside",
+  ...fenceFailpointPlaces,
 } as const;
 
 export type Failpoint = keyof typeof failpointPlaces;

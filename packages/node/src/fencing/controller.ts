@@ -11,6 +11,7 @@ import { fencings } from "@aether/core/fencing/state";
 import { instances } from "@aether/core/instance/state";
 import type { Command } from "@aether/core/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
+import { failpoints } from "@aether/core/kernel/failpoint";
 import { members } from "@aether/core/node/state";
 import { placements } from "@aether/core/placement/state";
 import { pools } from "@aether/core/pool/state";
@@ -100,6 +101,7 @@ class Fencer implements Reconciler {
 
   async #run(node: string, running: Running): Promise<void> {
     const { submit, wake } = this.#context;
+    if (failpoints.at !== null) await failpoints.at("beforeFenceLevel");
     const answer = await submit(StartFenceLevel.of(node, {}));
     running.step = answer.ok ? ((answer.answer ?? undefined) as Step | undefined) : undefined;
     if (running.step !== undefined) await new LevelRun({ ...this.#p, submit }, node, running.step, running.abort.signal).run();

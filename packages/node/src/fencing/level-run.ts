@@ -3,6 +3,7 @@ import { FailFenceLevel, OrderFencePowerOff, RecordFenceOff, RecordLeaseExpiry }
 import type { Step } from "@aether/core/fence/steps";
 import { readingsApartMs } from "@aether/core/fence/times";
 import type { Command } from "@aether/core/kernel/command";
+import { failpoints } from "@aether/core/kernel/failpoint";
 import type { Clock } from "@aether/raft/types";
 import type { Gateway } from "../gateway/gateway.ts";
 import type { ControllerContext } from "../runner/controller.ts";
@@ -35,9 +36,11 @@ export class LevelRun {
   async run(): Promise<void> {
     let power: PowerSwitch | undefined;
     try {
+    await failpoints.at?.("afterFenceLevel");
       if ("waitMs" in this.#step) return await this.#waitOutLease(this.#step.waitMs);
       power = await this.#p.openSwitch(this.#node, this.#step.power, this.#signal);
       await this.#prove(power, await this.#switchOff(power));
+    await failpoints.at?.("afterFenceProof");
     } catch (error) {
       if (error instanceof Overtaken || this.#signal.aborted) return;
       const evidence = error instanceof Error ? error.message : String(error);
@@ -51,6 +54,7 @@ export class LevelRun {
   async #waitOutLease(waitMs: number): Promise<void> {
     const since = this.#p.timers.now();
     await this.#sleep(waitMs);
+    await failpoints.at?.("beforeFenceExpiry");
     await this.#submit(
       RecordLeaseExpiry.of(this.#node, { step: this.#step.step, waitedMs: Math.round(this.#p.timers.now() - since) }),
     );
@@ -62,7 +66,9 @@ export class LevelRun {
     const isOrdered = await this.#submit(OrderFencePowerOff.of(this.#node, { step: this.#step.step, evidence: before.evidence }));
     if (!isOrdered || typeof (await this.#p.gateway.barrier(barrierMs)) !== "number" || this.#signal.aborted)
       throw new Overtaken();
+    await failpoints.at?.("beforeFencePowerOff");
     await power.set("off");
+    await failpoints.at?.("afterFencePowerOff");
     for (const orderedAt = this.#p.timers.now(); ; await this.#sleep(pollMs)) {
       const reading = await power.read();
       if (reading.power === "off") return reading;
@@ -76,6 +82,7 @@ export class LevelRun {
     const record = ({ evidence }: PowerReading) =>
       this.#submit(RecordFenceOff.of(this.#node, { step: this.#step.step, evidence }));
     await record(first);
+    await failpoints.at?.("afterFenceReadOff");
     await this.#sleep(readingsApartMs);
     for (const since = this.#p.timers.now(); ; await this.#sleep(pollMs)) {
       const reading = await power.read();

@@ -19,6 +19,8 @@ export const isPlausible = ({ stamp, states }: Frame<"receipts">, session: Sessi
 /** An agent's share of the log. It sends only newest states, so waiting loses nothing. */
 const bytesPerMs = 2;
 const burstMs = (512 * 1024) / bytesPerMs;
+/** It has one share for so many things in its view, or the starts after a failover would take minutes to be recorded. */
+const thingsPerShare = 64;
 /** What an entry costs besides its state. */
 const entryBytes = 1_024;
 /** Of all agents of a member, so that clients keep room at the leader. */
@@ -49,7 +51,8 @@ export class Recorder {
     if (waitMs > 0) return new Promise((resolve) => timers.after(Math.min(waitMs, deadlineMs), () => resolve(null)));
     const states = Object.entries(frame.states);
     const bytes = JSON.stringify(frame.states).length + states.length * entryBytes;
-    this.#paidAt.set(session.name, Math.max(timers.now(), this.#paidAt.get(session.name) ?? 0) + bytes / bytesPerMs);
+    const shares = Math.max(1, session.sent.size / thingsPerShare);
+    this.#paidAt.set(session.name, Math.max(timers.now(), this.#paidAt.get(session.name) ?? 0) + bytes / bytesPerMs / shares);
     const { epoch, boot, sequence } = frame.stamp;
     const stamp = { epoch: { generation: epoch.generation, index: epoch.index }, boot, sequence };
     const recorded = states.map(async ([thing, state]) => {

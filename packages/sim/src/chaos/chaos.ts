@@ -13,10 +13,14 @@ import { allDisasters } from "./disasters/all.ts";
 import { summaryOf, writeRecord } from "./record.ts";
 import { runRound, type RoundReport } from "./round.ts";
 import { plainKinds, rateRange } from "./schedule.ts";
+import { runWorkloadChaos } from "./workloads/run.ts";
 import { runProgram } from "../program.ts";
 
 const kinds = (): readonly string[] => [...plainKinds, ...allDisasters().map(({ name }) => name)];
 const usage = `usage: npm run chaos -- --minutes M [--members 3,5] [--seed N] [--without KIND,KIND] [--rate HZ] [--round S] [--floor N] [--page]
+       npm run chaos -- --workloads [--minutes M] [--seed N] [--clusters N] [--page]
+  --workloads       fail nodes that run singletons, and check that none runs twice (default 20 minutes)
+  --clusters N      rounds of --workloads at a time (default 1)
   --minutes M       how long; a round that has begun is finished
   --members LIST    sizes of clusters, one round after the other (default 3,5)
   --seed N          of the first round, the next has the next one (default: the seconds since 1970)
@@ -24,7 +28,7 @@ const usage = `usage: npm run chaos -- --minutes M [--members 3,5] [--seed N] [-
   --rate HZ         SIGKILLs and SIGSTOPs a second each (default: drawn from ${rateRange.join("-")} for each round)
   --round S         seconds of faults in a round (default 45)
   --floor N         operations a second that must be acknowledged before the first fault (default 100)
-  --page            write packages/sim/results/chaos.json and the table in docs/trust.md
+  --page            write the table in docs/trust.md; without --workloads also packages/sim/results/chaos.json
 The seed decides the schedule of faults. Processes do not replay bit for bit: a seed that found something may need several tries.
 exit code: 0 every round was sound, 1 one was broken, 2 usage, 3 too little load in a round to say anything
 `;
@@ -40,12 +44,17 @@ interface Options {
   readonly roundS: number;
   readonly floor: number;
   readonly page: boolean;
+  readonly workloads: boolean;
+  readonly clusters: number;
 }
 
 function parse(): Options {
   const text = { type: "string" } as const;
-  const options = { minutes: text, members: text, seed: text, without: text, rate: text, round: text, floor: text };
-  const { values } = parseArgs({ options: { ...options, page: { type: "boolean", default: false } } });
+  const options = { minutes: text, members: text, seed: text, without: text, rate: text, round: text, floor: text, clusters: text };
+  const flag = { type: "boolean", default: false } as const;
+  const { values } = parseArgs({ options: { ...options, page: flag, workloads: flag } });
+  const misplaced = (values.workloads ? ["members", "without", "rate", "round", "floor"] : ["clusters"]).find((name) => name in values);
+  if (misplaced !== undefined) throw new Error(`--${misplaced} ${values.workloads ? "does not go with" : "needs"} --workloads`);
   const number = (name: keyof typeof options, fallback: string, low: number, high: number): number => {
     const value = Number(values[name] ?? fallback);
     if (!(value >= low && value <= high)) throw new Error(`--${name} takes a number from ${low} to ${high}`);
@@ -57,7 +66,7 @@ function parse(): Options {
   const without = (values.without ?? "").split(",").filter((kind) => kind !== "");
   for (const kind of without) if (!kinds().includes(kind)) throw new Error(`no fault is called ${kind}`);
   return {
-    minutes: number("minutes", "", 0.1, 100_000),
+    minutes: number("minutes", values.workloads ? "20" : "", 0.1, 100_000),
     members,
     seed: Math.floor(number("seed", String(Math.floor(Date.now() / 1000)), 0, Number.MAX_SAFE_INTEGER)),
     without,
@@ -65,6 +74,8 @@ function parse(): Options {
     roundS: number("round", "45", 1, 3_600),
     floor: number("floor", "100", 0, 1_000_000),
     page: values.page,
+    workloads: values.workloads,
+    clusters: Math.floor(number("clusters", "1", 1, 16)),
   };
 }
 
@@ -121,8 +132,10 @@ async function main(options: Options): Promise<number> {
   execFileSync(process.execPath, [".ci/build.ts"], { cwd: root, stdio: "ignore", timeout: buildMs });
   // The checkout may have moved on when the rounds are over; what they run is built now.
   const commit = commitOf(root);
+  const command = `npm run chaos -- ${process.argv.slice(2).join(" ")}`;
+  if (options.workloads) return runWorkloadChaos(options, command, commit);
   const reports = await runRounds(options);
-  if (options.page) await writeRecord(reports, `npm run chaos -- ${process.argv.slice(2).join(" ")}`, commit);
+  if (options.page) await writeRecord(reports, command, commit);
   const broken = reports.find(({ verdict }) => verdict === "broken");
   if (broken !== undefined) {
     for (const { rule, detail } of broken.findings) process.stdout.write(`BROKEN ${rule}: ${detail}\n`);
