@@ -8,7 +8,11 @@ import type { Death, FencingData } from "./figures.ts";
 const levels = { provider: { name: "power-off", goalS: 30 }, lease: { name: "lease", goalS: 75 } };
 const phases = ["suspectedMs", "offMs", "provenMs", "placedMs", "reportedMs"] as const;
 
-const servingS = (deaths: readonly Death[], q: number): number => quantile(deaths.flatMap(({ servingMs }) => servingMs), q) / 1_000;
+const servingS = (deaths: readonly Death[], q: number): number =>
+  quantile(
+    deaths.flatMap(({ servingMs }) => servingMs),
+    q,
+  ) / 1_000;
 
 function phaseOf(deaths: readonly Death[], phase: (typeof phases)[number]): string {
   const times = deaths.flatMap((death) => death[phase] ?? []);
@@ -25,6 +29,21 @@ export function fencingBlock({ deaths }: FencingData): string {
     ...[0.5, 0.99].map((q) => fixed(servingS(own, q), 1)),
     ...phases.map((phase) => phaseOf(own, phase)),
   ]);
-  const head = ["workloads", "deaths", "samples", "serving p50", "serving p99", "suspected", "off", "proven", "all placed", "all reported"];
-  return [targetsTable(goals), "Seconds after the death. The last five columns are medians over deaths.", markdown([head, ...rows])].join("\n\n");
+  const head = [
+    "workloads",
+    "deaths",
+    "samples",
+    "serving p50",
+    "serving p99",
+    "suspected",
+    "off",
+    "proven",
+    "all placed",
+    "all reported",
+  ];
+  return [
+    targetsTable(goals),
+    "Seconds after the death. The last five columns are medians over deaths.",
+    markdown([head, ...rows]),
+  ].join("\n\n");
 }

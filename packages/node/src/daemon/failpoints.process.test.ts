@@ -233,7 +233,9 @@ describe("a daemon killed at a failpoint", () => {
   });
 
   it("has died at every place of its storage", () => {
-    expect(Object.keys(failpointPlaces).filter((place) => !killedAt.has(place as Failpoint))).toEqual(Object.keys(fenceFailpointPlaces));
+    expect(Object.keys(failpointPlaces).filter((place) => !killedAt.has(place as Failpoint))).toEqual(
+      Object.keys(fenceFailpointPlaces),
+    );
   });
 });
 

@@ -36,11 +36,11 @@ export class LevelRun {
   async run(): Promise<void> {
     let power: PowerSwitch | undefined;
     try {
-    await failpoints.at?.("afterFenceLevel");
+      await failpoints.at?.("afterFenceLevel");
       if ("waitMs" in this.#step) return await this.#waitOutLease(this.#step.waitMs);
       power = await this.#p.openSwitch(this.#node, this.#step.power, this.#signal);
       await this.#prove(power, await this.#switchOff(power));
-    await failpoints.at?.("afterFenceProof");
+      await failpoints.at?.("afterFenceProof");
     } catch (error) {
       if (error instanceof Overtaken || this.#signal.aborted) return;
       const evidence = error instanceof Error ? error.message : String(error);

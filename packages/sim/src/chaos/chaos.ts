@@ -50,10 +50,21 @@ interface Options {
 
 function parse(): Options {
   const text = { type: "string" } as const;
-  const options = { minutes: text, members: text, seed: text, without: text, rate: text, round: text, floor: text, clusters: text };
+  const options = {
+    minutes: text,
+    members: text,
+    seed: text,
+    without: text,
+    rate: text,
+    round: text,
+    floor: text,
+    clusters: text,
+  };
   const flag = { type: "boolean", default: false } as const;
   const { values } = parseArgs({ options: { ...options, page: flag, workloads: flag } });
-  const misplaced = (values.workloads ? ["members", "without", "rate", "round", "floor"] : ["clusters"]).find((name) => name in values);
+  const misplaced = (values.workloads ? ["members", "without", "rate", "round", "floor"] : ["clusters"]).find(
+    (name) => name in values,
+  );
   if (misplaced !== undefined) throw new Error(`--${misplaced} ${values.workloads ? "does not go with" : "needs"} --workloads`);
   const number = (name: keyof typeof options, fallback: string, low: number, high: number): number => {
     const value = Number(values[name] ?? fallback);

@@ -159,7 +159,9 @@ export class Round {
     const findings = [...violations.map(({ rule, workload, detail }) => `${rule}: ${workload}, ${detail}`), ...this.#findings];
     if (moves === 0 || !events.some(({ type }) => type === "PlacementFenced")) findings.push("no fence has moved a singleton");
     for (const { type, by } of events) if (type === "FenceProven") this.#count(`fences proven by: ${String(by)}`);
-    const lines = events.map(({ at, ...event }) => `${new Date(performance.timeOrigin + at).toISOString()} ${JSON.stringify(event)}\n`);
+    const lines = events.map(
+      ({ at, ...event }) => `${new Date(performance.timeOrigin + at).toISOString()} ${JSON.stringify(event)}\n`,
+    );
     writeFileSync(join(this.#cluster.folder, "events.log"), lines.join(""));
     const counts = { ...this.#counts, "singletons: moves": moves, "singletons: writes": writes.length };
     return { findings, counts, kept: findings.length === 0 || this.#ending.signal.aborted ? null : this.#cluster.keepLogs() };

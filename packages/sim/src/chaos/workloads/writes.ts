@@ -41,7 +41,8 @@ export function checkWrites(writes: readonly Write[]): { readonly violations: re
     last.set(workload, write);
     if (before === undefined || violations.has(workload)) continue;
     const rule = brokenRule(before, write);
-    if (rule !== null) violations.set(workload, { rule, workload, detail: `line ${at + 1}: ${shown(write)} after ${shown(before)}` });
+    if (rule !== null)
+      violations.set(workload, { rule, workload, detail: `line ${at + 1}: ${shown(write)} after ${shown(before)}` });
     else if (write.node !== before.node) moves += 1;
   }
   return { violations: [...violations.values()], moves };
