@@ -17,6 +17,8 @@ interface Knowledge {
 
 const saveAgainMs = 1_000;
 const stuckMs = 5_000;
+/** A report looks at every workload. From so many on, the next one waits half a millisecond for each. */
+const crowd = 100;
 /** Between two claims of a name whose row has another boot. Longer than a lease takes to change hands. */
 const claimMs = 120_000;
 /** As many names, and as long, as a report takes. */
@@ -36,6 +38,7 @@ export class Agent {
   #claimedAt: number;
   /** Another boot took the name since the last claim, and may have overwritten any receipt. */
   #contested = false;
+  #pause: { isDue: boolean } | null = null;
   #leaving = false;
   #stopped = false;
 
@@ -101,7 +104,9 @@ export class Agent {
   report(): void {
     const { identity, view } = this.#stored;
     if (this.#uplink.member === null || compareEpochs(view.epoch, this.#sessionEpoch) < 0) return;
+    if (this.#pause !== null) return void (this.#pause.isDue = true);
     const { running = [], states = {}, watchdog } = this.#p.work?.observe() ?? {};
+    if (running.length >= crowd) this.#pauseReports(running.length / 2);
     const isInView = (thing: string): boolean => Object.hasOwn(view.things, thing);
     const ofView = Object.fromEntries(Object.entries(states).filter(([thing]) => isInView(thing)));
     const isPartial = !this.orders.settled && !this.#receipts.isComplete(view.epoch.generation, Object.keys(ofView));
@@ -117,6 +122,14 @@ export class Agent {
     };
     const frame = this.#receipts.next(view.epoch, { ...ofView, [`agent/${identity.name}`]: own });
     if (frame !== null) this.#uplink.send(frame);
+  }
+
+  #pauseReports(ms: number): void {
+    const pause = (this.#pause = { isDue: false });
+    this.#p.clock.after(ms, () => {
+      this.#pause = null;
+      if (pause.isDue) this.report();
+    });
   }
 
   #receive(frame: MemberFrame, clusterId: string): void {

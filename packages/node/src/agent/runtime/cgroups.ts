@@ -1,7 +1,7 @@
 /** Control groups of workloads, after the kernel's admin-guide/cgroup-v2.rst. Where they are is in docs/internals/runtimes.md. */
 import { spawnSync } from "node:child_process";
 import { hash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { PlacementReport } from "@aether/core/placement/report";
 import { textIn } from "../telemetry/reading.ts";
@@ -26,6 +26,7 @@ const periodUs = 100_000;
 const pidsMax = 8_192;
 /** Members have the default, 100. */
 const weight = 50;
+const parentInodes = new Map<string, number | undefined>();
 
 /** Makes the cgroups that this agent may make, and sets the limits that they can hold. */
 export function confine(dataDir: string, id: string, limits: Limits | null): Confinement {
@@ -35,7 +36,7 @@ export function confine(dataDir: string, id: string, limits: Limits | null): Con
   const own = isUnified ? ownCgroup("", "") : [...ownCgroup("unified", ""), ...ownCgroup("cpu"), ...ownCgroup("pids")];
   if (isUnified && !hasSystemd) own.forEach(vacate);
   const parents = service === null ? own.map((path) => join(path, nameOf(dataDir))).filter(make) : [service];
-  for (const parent of parents) {
+  for (const parent of parents.filter(isNew)) {
     enableControllers(parent);
     for (const file of ["cpu.weight", "io.weight"]) write(parent, file, weight);
     write(parent, "cpu.shares", (1_024 * weight) / 100);
@@ -44,6 +45,13 @@ export function confine(dataDir: string, id: string, limits: Limits | null): Con
   const cgroups = parents.map((parent) => join(parent, `w-${id}`)).filter(make);
   const unenforced = limits === null ? [] : setLimits(cgroups, limits);
   return { cgroups, shimCgroup: service === null ? "" : join(service, "shims"), unenforced };
+}
+
+/** To this process. One that was removed and made again has another inode. */
+function isNew(parent: string): boolean {
+  const [before, inode] = [parentInodes.get(parent), statSync(parent, { throwIfNoEntry: false })?.ino];
+  parentInodes.set(parent, inode);
+  return inode !== before;
 }
 
 function setLimits(cgroups: readonly string[], { cpuMillis, memoryBytes }: Limits): Confinement["unenforced"] {
@@ -129,7 +137,7 @@ function treeOf(cgroup: string): readonly string[] {
 
 const make = (cgroup: string): boolean => existsSync(cgroup) || succeeds(() => mkdirSync(cgroup));
 const write = (cgroup: string, file: string, value: string | number): boolean =>
-  succeeds(() => writeFileSync(join(cgroup, file), String(value), { flag: "r+" }));
+  existsSync(join(cgroup, file)) && succeeds(() => writeFileSync(join(cgroup, file), String(value), { flag: "r+" }));
 
 function succeeds(act: () => void): boolean {
   try {

@@ -25,7 +25,7 @@ interface Launch extends Confinement {
   readonly mark: string;
 }
 
-const lookMs = { running: 500, ending: 10 };
+const lookMs = { running: 500, perWatch: 20, ending: 10 };
 /** How long the shim may take to write the last output. */
 const flushMs = 1_000;
 const tmpfsMagic = 0x01_02_19_94;
@@ -151,7 +151,9 @@ export class Launcher {
       signalGroup(leader, "SIGKILL");
       ended.resolve();
     };
-    const timer = setInterval(look, lookMs.running).unref();
+    // The exit of a shim that this process has started causes a look anyway.
+    const isOwn = processOf(launch.shim?.pid ?? 0)?.parent === process.pid;
+    const timer = setInterval(look, lookMs.running + (isOwn ? lookMs.perWatch * this.#watches.size : 0)).unref();
     const exited = ended.promise.then(() => sweep(task, launch)).finally(() => this.#watches.delete(task.folder));
     this.#watches.set(task.folder, { exited, look });
     return exited;
