@@ -17,7 +17,7 @@ export async function strike(cluster: LocalCluster, network: Network, daemon: Da
     case "freeze":
       // The agent first, or it could start another deadman.
       signalAll([cluster.pidOf(daemon)], "SIGSTOP");
-      return signalAll(cluster.processesOf(daemon.node, how === "hang" ? "supervisors" : "all"), "SIGSTOP");
+      return signalAll(cluster.processesOf(daemon.node, how === "hang" ? "deadman" : "all"), "SIGSTOP");
     case "drop":
       return network.cut(daemon, { m: how });
     case "blackhole":

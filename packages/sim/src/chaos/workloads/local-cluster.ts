@@ -1,6 +1,6 @@
 /** A cluster that the shipped command has bootstrapped on this computer, so that the local provider's fences are real. */
 import { randomUUID } from "node:crypto";
-import { cpSync, globSync, mkdtempSync, readlinkSync, realpathSync } from "node:fs";
+import { cpSync, existsSync, globSync, mkdtempSync, readlinkSync, realpathSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { runPromise } from "effect/Effect";
@@ -12,6 +12,7 @@ import { awaitEnd, isAlive, signalProcess } from "@aether/cloud/local/process-ta
 import type { InstanceRecord } from "@aether/cloud/local/registry";
 import type { InstanceId } from "@aether/cloud/provider";
 import type { Command } from "@aether/core/kernel/command";
+import { runPath } from "@aether/node/agent/runtime/launcher";
 import { sendSignal } from "@aether/node/agent/runtime/processes";
 import { namesIn, textIn } from "@aether/node/agent/telemetry/reading";
 import { openHttpClient, type HttpClient } from "@aether/node/client/http-client";
@@ -102,10 +103,11 @@ export class LocalCluster {
     return now.power === "on" && now.process?.pid === process.pid;
   }
 
-  /** Its agent and its deadman, and with `all` also its workloads and their shims. */
-  processesOf(node: string, which: "supervisors" | "all"): readonly number[] {
-    const folder = this.folderOf({ role: "agent", node });
-    return processesIn(folder).filter((pid) => which === "all" || !/\/data\/tasks\/[^./]/.test(workingFolderOf(pid)));
+  /** Its deadman, and with `all` also its agent, its workloads and their shims. */
+  processesOf(node: string, which: "deadman" | "all"): readonly number[] {
+    const agent = { role: "agent", node } as const;
+    const deadman = processesIn(runPath({ id: "", folder: join(this.folderOf(agent), "data/deadman") }));
+    return [...deadman, ...(which === "all" ? processesIn(this.folderOf(agent)) : [])];
   }
 
   async kill(daemon: Daemon): Promise<void> {
@@ -147,7 +149,7 @@ export class LocalCluster {
     this.#client?.close();
     await Promise.allSettled([this.#watcher?.stop(), ...this.#starts.values()]);
     await eventually("all processes have ended", patienceMs, () => {
-      const left = processesIn(this.folder);
+      const left = [...processesIn(this.folder), ...this.#records("agent").flatMap(({ name }) => this.processesOf(name, "deadman"))];
       for (const pid of left) sendSignal(pid, "SIGKILL");
       return left.length === 0 || undefined;
     });
@@ -177,6 +179,7 @@ export class LocalCluster {
 
 /** A deadman and a workload have no record at the provider. They are known by their working folder; a shell at a terminal is spared. */
 function processesIn(folder: string): readonly number[] {
+  if (!existsSync(folder)) return [];
   const below = `${realpathSync(folder)}/`;
   return namesIn("/proc", /^\d+$/)
     .map(Number)
