@@ -149,7 +149,10 @@ export class LocalCluster {
     this.#client?.close();
     await Promise.allSettled([this.#watcher?.stop(), ...this.#starts.values()]);
     await eventually("all processes have ended", patienceMs, () => {
-      const left = [...processesIn(this.folder), ...this.#records("agent").flatMap(({ name }) => this.processesOf(name, "deadman"))];
+      const left = [
+        ...processesIn(this.folder),
+        ...this.#records("agent").flatMap(({ name }) => this.processesOf(name, "deadman")),
+      ];
       for (const pid of left) sendSignal(pid, "SIGKILL");
       return left.length === 0 || undefined;
     });
