@@ -12,7 +12,7 @@ import { awaitEnd, isAlive, signalProcess } from "@aether/cloud/local/process-ta
 import type { InstanceRecord } from "@aether/cloud/local/registry";
 import type { InstanceId } from "@aether/cloud/provider";
 import type { Command } from "@aether/core/kernel/command";
-import { runPath } from "@aether/node/agent/runtime/launcher";
+import { DeadmanProcess } from "@aether/node/agent/deadman/deadman-process";
 import { sendSignal } from "@aether/node/agent/runtime/processes";
 import { namesIn, textIn } from "@aether/node/agent/telemetry/reading";
 import { openHttpClient, type HttpClient } from "@aether/node/client/http-client";
@@ -106,7 +106,7 @@ export class LocalCluster {
   /** Its deadman, and with `all` also its agent, its workloads and their shims. */
   processesOf(node: string, which: "deadman" | "all"): readonly number[] {
     const agent = { role: "agent", node } as const;
-    const deadman = processesIn(runPath({ id: "", folder: join(this.folderOf(agent), "data/deadman") }));
+    const deadman = processesIn(new DeadmanProcess(join(this.folderOf(agent), "data")).path);
     return [...deadman, ...(which === "all" ? processesIn(this.folderOf(agent)) : [])];
   }
 
@@ -117,7 +117,7 @@ export class LocalCluster {
     await awaitEnd(process, patienceMs);
   }
 
-  /** Does nothing while it runs. `options` are for Node. */
+  /** Does nothing while it runs. `options` are for Node. An agent that was started here outlives its member. */
   start(daemon: Daemon, options: readonly string[] = []): Promise<void> {
     const [key, role, { id, cluster }] = [this.folderOf(daemon), roles[daemon.role], this.recordOf(daemon)];
     if (this.#stopped !== undefined || this.pidOf(daemon) !== undefined) return Promise.resolve();

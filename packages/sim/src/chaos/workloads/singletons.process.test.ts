@@ -4,7 +4,7 @@ import { Round } from "./round.ts";
 
 it("singletons of failed nodes move, and only a false declaration lets one run twice", { timeout: 900_000 }, async () => {
   const { findings, counts, kept } = await new Round({
-    members: { failpoint: "afterFencePowerOff" },
+    members: { failpoint: "beforeFencePowerOff" },
     agents: [
       // The shared file refuses no epoch, so without a deadman this level proves nothing.
       { strike: "hang", level: "lease", atMs: 0 },
