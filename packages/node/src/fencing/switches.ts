@@ -9,6 +9,12 @@ export function makeSwitches(p: MemberParts): { readonly openSwitch: OpenSwitch;
     switch (level.type) {
       case "provider":
         return provider.openSwitch(node, signal);
+      case "redfish":
+        return (await import("./redfish/system.ts")).openRedfish(level, resolveSecret, signal);
+      case "outlet":
+        return (await import("./redfish/outlets.ts")).openOutlets(level, resolveSecret, signal);
+      case "ipmi":
+        return (await import("./ipmi/ipmitool.ts")).openIpmi(level, resolveSecret, signal);
       default:
         throw new Error(`there is no driver for ${level.type}`);
     }

@@ -1,0 +1,121 @@
+/** A Redfish service with one system and two outlets, in the shapes of fixtures/redfish, with the faults of real ones. */
+import { readFileSync } from "node:fs";
+import { at, listAt, objectAt } from "../../../management/json.ts";
+import { FakeDevice, ok, type Call, type Response } from "../../../management/testing/fake-device.ts";
+
+const fixture = (name: string) =>
+  JSON.parse(readFileSync(new URL(`../../../../../../fixtures/redfish/${name}`, import.meta.url), "utf8"));
+
+export const systemPath = "/redfish/v1/Systems/S7";
+export const outletPaths = ["A1", "A2"].map((id) => `/redfish/v1/PowerEquipment/RackPDUs/1/Outlets/${id}`);
+export const sessionsPath = "/redfish/v1/SessionService/Sessions";
+
+type Refusals = Readonly<Record<"busy" | "noSessions" | "alreadySo", Response>>;
+export const vendors: Readonly<Record<string, Partial<Refusals>>> = fixture("vendors.json");
+
+export const refusal = (status: number, key: string, Message = key): Response => ({
+  status,
+  body: {
+    error: { code: "Base.1.8.GeneralError", message: "", "@Message.ExtendedInfo": [{ MessageId: `Base.1.8.${key}`, Message }] },
+  },
+});
+
+const standard: Refusals = {
+  busy: { ...refusal(503, "ServiceTemporarilyUnavailable"), headers: { "Retry-After": "2" } },
+  noSessions: refusal(503, "SessionLimitExceeded"),
+  alreadySo: { status: 204 },
+};
+
+export interface Faults {
+  readonly vendor?: string;
+  /** So many requests are refused before each that is served. */
+  readonly busy?: number;
+  readonly sessionsMax?: number;
+  /** So many readings after an order show the old state. */
+  readonly lag?: number;
+  readonly ignoresOrders?: boolean;
+}
+
+export class FakeRedfish extends FakeDevice {
+  readonly #resources: Record<string, Record<string, unknown>> = fixture("service.json");
+  readonly #stale = new Map<string, unknown[]>();
+  #requests = 0;
+  readonly faults: Faults;
+  /** The values of all accepted orders. */
+  readonly orders: string[] = [];
+  /** The system has lost power, or is reset. */
+  onPowerLoss: () => void = () => undefined;
+
+  constructor(faults: Faults = {}) {
+    super();
+    this.faults = faults;
+  }
+
+  /** It may be changed, and is made if it is missing. */
+  resource(path: string): Record<string, unknown> {
+    return (this.#resources[path] ??= {});
+  }
+
+  protected answer(call: Call): Response {
+    const response = ++this.#requests % ((this.faults.busy ?? 0) + 1) === 0 ? this.#route(call) : this.#refusals.busy;
+    return { ...response, headers: { "OData-Version": "4.0", ...response.headers } };
+  }
+
+  get #refusals(): Refusals {
+    return { ...standard, ...vendors[this.faults.vendor ?? ""] };
+  }
+
+  #route(call: Call): Response {
+    const { method, path, headers, body } = call;
+    if (method === "GET" && path === "/redfish") return ok({ v1: "/redfish/v1/" });
+    if (method === "POST" && path === sessionsPath) return this.#logIn(body);
+    if (path !== "/redfish/v1" && this.sessionOf(headers["x-auth-token"]) === undefined && !this.hasPassword(call))
+      return refusal(401, "NoValidSession");
+    if (method === "DELETE" && this.sessions.delete(path.replace(`${sessionsPath}/`, ""))) return { status: 204 };
+    if (method === "POST") return this.#act(call);
+    const [resource, stale] = [this.#resources[path], this.#stale.get(path)?.pop()];
+    if (method !== "GET" || resource === undefined) return refusal(404, "ResourceMissingAtURI");
+    return ok({ "@odata.id": path, ...resource, ...(stale !== undefined && { PowerState: stale }) });
+  }
+
+  #logIn(body: unknown): Response {
+    if (at(body, "UserName") !== this.user || at(body, "Password") !== this.password) return refusal(401, "NoValidSession");
+    if (this.sessions.size >= (this.faults.sessionsMax ?? 4)) return this.#refusals.noSessions;
+    const { id, token } = this.openSession();
+    const link = `${sessionsPath}/${id}`;
+    return {
+      status: 201,
+      headers: { "X-Auth-Token": token, Location: link },
+      body: { "@odata.id": link, "@odata.type": "#Session.v1_0_0.Session", Id: id, Name: "Session", UserName: this.user },
+    };
+  }
+
+  #act({ path, body }: Call): Response {
+    for (const [owner, resource] of Object.entries(this.#resources)) {
+      const action = Object.values(objectAt(resource, "Actions")).find((one) => at(one, "target") === path);
+      if (action === undefined) continue;
+      const parameter = owner === systemPath ? "ResetType" : "PowerState";
+      const [value, allowed] = [at(body, parameter), listAt(action, `${parameter}@Redfish.AllowableValues`)];
+      if (typeof value !== "string" || Object.keys(objectAt(body)).length > 1) return refusal(400, "ActionParameterUnknown");
+      if (allowed.length > 0 && !allowed.includes(value)) return refusal(400, "ActionParameterNotSupported");
+      return this.#switch(owner, value);
+    }
+    return refusal(404, "ResourceMissingAtURI");
+  }
+
+  #switch(path: string, value: string): Response {
+    const resource = this.resource(path);
+    const [before, after] = [resource["PowerState"], /Off|Shutdown/.test(value) ? "Off" : "On"];
+    if (before === after && value.endsWith(after)) return this.#refusals.alreadySo;
+    this.orders.push(value);
+    if (this.faults.ignoresOrders === true) return { status: 204 };
+    resource["PowerState"] = after;
+    this.#stale.set(
+      path,
+      Array.from({ length: this.faults.lag ?? 0 }, () => before),
+    );
+    const isUnfed = outletPaths.every((outlet) => this.resource(outlet)["PowerState"] === "Off");
+    if (path === systemPath ? !value.endsWith("On") : isUnfed) this.onPowerLoss();
+    return { status: 204 };
+  }
+}
