@@ -5,6 +5,7 @@ import { agentCommands } from "./agent/commands.ts";
 import { tokenCommands } from "./agent-token/commands.ts";
 import { artifactCommands } from "./artifact/commands.ts";
 import { backupCommands } from "./backup/commands.ts";
+import { chassisCommands } from "./chassis/commands.ts";
 import { cloudCommands } from "./cloud/commands.ts";
 import { clusterCommands } from "./cluster/commands.ts";
 import { contextCommands } from "./context/commands.ts";
@@ -33,6 +34,8 @@ export const groups: readonly Group[] = [
   { path: ["operator"], summary: "The people who may use a cluster" },
   { path: ["node"], summary: "Members and agents, and their duty" },
   { path: ["fence"], summary: "Prove that a dead node's work has ended" },
+  { path: ["chassis"], summary: "Blade enclosures: power and VLANs by slot" },
+  { path: ["chassis", "vlan"], summary: "The VLANs that slots carry" },
   { path: ["agent"], summary: "Make more boxes nodes of a cluster" },
   { path: ["agent", "token"], summary: "Tokens that let boxes join" },
   { path: ["settings"], summary: "Versioned values, replicated to every member" },
@@ -105,6 +108,7 @@ export const commands: readonly CommandSpec[] = [
   ...operatorCommands,
   ...nodeCommands,
   ...fenceCommands,
+  ...chassisCommands,
   ...tokenCommands,
   ...agentCommands,
   ...boxCommands,

@@ -4,6 +4,7 @@ import { agent } from "./agent/agent.ts";
 import { agentToken } from "./agent-token/agent-token.ts";
 import { artifact } from "./artifact/artifact.ts";
 import { backup } from "./backup-job/backup.ts";
+import { chassis } from "./chassis/chassis.ts";
 import { cluster } from "./cluster-rules/cluster.ts";
 import { fence } from "./fence/fence.ts";
 import { fencing } from "./fencing/fencing.ts";
@@ -44,6 +45,7 @@ const nouns: readonly Noun[] = [
   placement,
   auction,
   power,
+  chassis,
   fencing,
   fence,
 ];

@@ -137,6 +137,13 @@ export const apiPaths = {
     set: (name: string) => `/v1/nodes/${encode(name)}/power`,
     request: (name: string) => `/v1/nodes/${encode(name)}/power/request`,
   },
+  chassis: {
+    list: "/v1/chassis",
+    get: (name: string) => `/v1/chassis/${encode(name)}`,
+    set: (name: string) => `/v1/chassis/${encode(name)}`,
+    changeVlans: (name: string) => `/v1/chassis/${encode(name)}/vlans`,
+    remove: (name: string) => `/v1/chassis/${encode(name)}`,
+  },
   fences: {
     list: "/v1/fences",
     get: (node: string) => `/v1/fences/${encode(node)}`,

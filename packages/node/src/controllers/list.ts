@@ -2,6 +2,8 @@
 import type { Registry } from "@aether/core/kernel/registry";
 import { workloadController, type AuctionPorts } from "../auctions/controller.ts";
 import { backupControllers, type BackupPort } from "../backup/passes.ts";
+import { chassisController } from "../chassis/controller.ts";
+import type { OpenEnclosure } from "../chassis/driver.ts";
 import { fenceController } from "../fencing/controller.ts";
 import { powerController } from "../fencing/power-controller.ts";
 import type { OpenSwitch } from "../fencing/power-switch.ts";
@@ -23,6 +25,8 @@ export interface ControllerPorts
   readonly gateway: Gateway;
   readonly cloud: CloudPort;
   readonly openSwitch: OpenSwitch;
+  /** The simulator has no chassis. */
+  readonly openEnclosure?: OpenEnclosure;
   readonly backups: BackupPort;
   /** Judges the silence of agents (sessions/liveness.ts). */
   readonly liveness: NodeController;
@@ -43,6 +47,7 @@ export function startControllers(ports: ControllerPorts): Runner {
     ...(p.artifacts ?? []),
     workloadController(p),
     fenceController(p),
+    ...(p.openEnclosure === undefined ? [] : [chassisController({ ...p, openEnclosure: p.openEnclosure })]),
     powerController({ ...p, handOver: () => handOver(p.member.driver, handOverMs) }),
     ...p.registry.nouns.flatMap(({ controller }) => (controller === undefined ? [] : [fromPure(controller)])),
   ];

@@ -1,10 +1,18 @@
 /** The daemon's power switches. A driver is loaded when a level first needs it. */
+import type { OpenEnclosure } from "../chassis/driver.ts";
+import { bayOf, slotSwitch } from "./chassis-switch.ts";
 import type { OpenSwitch, ResolveSecret } from "./power-switch.ts";
 import { MemberProvider, type MemberParts } from "./provider-switch.ts";
 
-export function makeSwitches(p: MemberParts): { readonly openSwitch: OpenSwitch; readonly resolveSecret: ResolveSecret } {
+export function makeSwitches(p: MemberParts): {
+  readonly openSwitch: OpenSwitch;
+  readonly resolveSecret: ResolveSecret;
+  readonly openEnclosure: OpenEnclosure;
+} {
   const provider = new MemberProvider(p);
   const { resolveSecret } = provider;
+  const openEnclosure: OpenEnclosure = async (manager, signal) =>
+    (await import("../chassis/enclosure.ts")).openEnclosure(manager, await resolveSecret(manager.password), signal);
   const openSwitch: OpenSwitch = async (node, level, signal) => {
     switch (level.type) {
       case "provider":
@@ -15,9 +23,11 @@ export function makeSwitches(p: MemberParts): { readonly openSwitch: OpenSwitch;
         return (await import("./redfish/outlets.ts")).openOutlets(level, resolveSecret, signal);
       case "ipmi":
         return (await import("./ipmi/ipmitool.ts")).openIpmi(level, resolveSecret, signal);
-      default:
-        throw new Error(`there is no driver for ${level.type}`);
+      case "chassis": {
+        const { manager, slot } = bayOf(p.store.world, node);
+        return slotSwitch(await openEnclosure(manager, signal), slot);
+      }
     }
   };
-  return { openSwitch, resolveSecret };
+  return { openSwitch, resolveSecret, openEnclosure };
 }
