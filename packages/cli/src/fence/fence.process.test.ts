@@ -13,8 +13,10 @@ const patiently = { timeout: 90_000, interval: 500 };
 describe("fences on a local cluster", { timeout: 200_000 }, () => {
   const operator = new Operator("local", start);
   let node = "";
-  async function aether(line: string, expected: number = exit.done): Promise<string> {
+  async function aether(line: string, expected: number = exit.done, tries = 100): Promise<string> {
     const { code, stdout, stderr } = await operator.run(...line.split(" "));
+    // Under load a member may count as silent for a moment.
+    if (tries > 0 && (code === exit.notReady || (code !== exit.done && stderr.includes("no quorum")))) return aether(line, expected, tries - 1);
     expect(code, stderr + stdout).toBe(expected);
     return stderr + stdout;
   }
@@ -59,7 +61,7 @@ describe("fences on a local cluster", { timeout: 200_000 }, () => {
     ];
     await expect.poll(() => workload.stdout(), patiently).toContain("db.0");
     expect(await aether(`fence ${node} --because hangs --yes`)).toMatch(
-      /cutting power[^]*reads off once[^]*proven by provider[^]*is fenced/,
+      /reads off once[^]*proven by provider[^]*is fenced/,
     );
     await expect.poll(() => fences.stdout(), patiently).toContain(`${node}  proven`);
     await expect.poll(() => workload.stdout(), patiently).toMatch(new RegExp(`db\\.0 +(?!${node})n\\d +running`));

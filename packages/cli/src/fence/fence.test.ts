@@ -167,6 +167,15 @@ describe("a statement", () => {
     await expect(confirmOff(site.api, "a1", call, site.shell)).rejects.toThrow("still speaks");
   });
 
+  it("is asked for when a singleton stays on a box that was given up", async () => {
+    const site = new Site("a1");
+    await site.run("till", {}, { singleton: true, stay: true });
+    await site.turn("lost", "a1");
+    expect(site.status).toBe("");
+    await site.order("ShutDownAgent", "a1", { force: true, reason: "gone" });
+    expect(site.status).toMatch(/till\.0[^]*aether fence confirm a1/);
+  });
+
   it("is asked for when a new box has taken the name, whose levels are not the old ones", async () => {
     const site = await Site.start();
     site.must("SetFenceLevels", "a1", { levels: [ipmi] });

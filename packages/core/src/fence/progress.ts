@@ -26,15 +26,16 @@ export function progressOf(world: World, node: string): Progress {
   return { ...progress, needsPerson: true, next: contactOf(world, node) === "reachable" ? cancel : statement(node) };
 }
 
-export const earlierBoxProgress = (node: string): Progress =>
-  byPerson("statement", "nothing proves an earlier box of this name off", statement(node));
+export const strandedProgress = (node: string, isEarlier: boolean): Progress =>
+  byPerson("statement", `nothing proves ${isEarlier ? "an earlier box of this name" : "the box"} off`, statement(node));
 
 /** Why an instance of this box waits. */
 export function unprovenText(world: World, instance: string, node: string, incarnation = incarnationOf(world, node)): string {
   const row = world.get(fences, node)?.row;
-  const isCovered = row !== undefined && row.state !== "closed" && row.incarnation === incarnation;
-  const { status, next } = isCovered ? progressOf(world, node) : { status: "none", next: statement(node) };
-  const fact = isCovered && row.state === "proven" ? `${instance} is on ${node}` : `${instance} may still run on ${node}`;
+  const fact = `${instance} may still run on ${node}`;
+  // An instance that outlasts a proof needs no lease, and the proof was by the lease.
+  const isCovered = row?.proof === null && row.state !== "closed" && row.incarnation === incarnation;
+  const { status, next } = isCovered ? progressOf(world, node) : strandedProgress(node, incarnation !== incarnationOf(world, node));
   return `${fact} (fence: ${status})${next === null ? "" : `; ${next.when}: ${next.command}`}`;
 }
 

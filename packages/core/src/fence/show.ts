@@ -1,9 +1,9 @@
 /** A node's fence and its levels for readers. */
-import { agents } from "../agent/state.ts";
+import { agents, isGone } from "../agent/state.ts";
 import { declaredLevels, fencings, levelsOf } from "../fencing/state.ts";
 import type { World } from "../kernel/world.ts";
 import { endsByFence, placements, type PlacementRow } from "../placement/state.ts";
-import { earlierBoxProgress, poolOfNode, progressOf } from "./progress.ts";
+import { poolOfNode, progressOf, strandedProgress } from "./progress.ts";
 import { contactOf, incarnationOf, startOf } from "./review.ts";
 import type { FenceShown, LevelsShown } from "./shapes.ts";
 import { fences } from "./state.ts";
@@ -25,9 +25,10 @@ const never = {
 export function showFence(world: World, node: string): FenceShown {
   const { row, version = 0 } = world.get(fences, node) ?? {};
   const { state, since, cause, because, requested, hold, trying, rounds, failures, proof, closed } = row ?? never;
-  const stranded = ofEarlierBoxes(world, node);
-  const waiting = isOpen(world, node) && state !== "proven" ? needingProof(world, node) : stranded;
-  const progress = stranded.length > 0 ? earlierBoxProgress(node) : progressOf(world, node);
+  const stranded = strandedOn(world, node);
+const earlierBox = stranded.some(({ incarnation }) => incarnation !== incarnationOf(world, node));
+  const waiting = isOpen(world, node) && state !== "proven" ? [...new Set([...stranded, ...exclusiveOn(world, node).filter(endsByFence)])] : stranded;
+  const progress = stranded.length > 0 ? strandedProgress(node, earlierBox) : progressOf(world, node);
   const nextTryAt = row === undefined || state === "acting" ? Infinity : startOf(world, node, row);
   return {
     node,
@@ -51,7 +52,7 @@ export function showFence(world: World, node: string): FenceShown {
     proof,
     closed,
     instances: waiting.map(({ workload, slot }) => `${workload}.${slot}`),
-    earlierBox: stranded.length > 0,
+    earlierBox,
   };
 }
 
@@ -63,15 +64,16 @@ export function showLevels(world: World, node: string): LevelsShown {
 }
 
 /** Its fence is open, or singletons wait for a statement. */
-export const isUnsettled = (world: World, node: string): boolean => isOpen(world, node) || ofEarlierBoxes(world, node).length > 0;
+export const isUnsettled = (world: World, node: string): boolean => isOpen(world, node) || strandedOn(world, node).length > 0;
 
 const isOpen = (world: World, node: string): boolean => (world.get(fences, node)?.row.state ?? "closed") !== "closed";
 
-const needingProof = (world: World, node: string): readonly PlacementRow[] =>
-  world
-    .by(placements, "exclusive", node)
-    .map(({ row }) => row)
-    .filter(endsByFence);
+const exclusiveOn = (world: World, node: string): readonly PlacementRow[] => world.by(placements, "exclusive", node).map(({ row }) => row);
 
-const ofEarlierBoxes = (world: World, node: string): readonly PlacementRow[] =>
-  needingProof(world, node).filter((row) => row.singleton === true && row.incarnation !== incarnationOf(world, node));
+/** Singletons that the cluster frees by no fence of its own: those of an earlier box, and those that stay on a box that was given up. */
+function strandedOn(world: World, node: string): readonly PlacementRow[] {
+  const agent = world.get(agents, node)?.row;
+  return exclusiveOn(world, node).filter(
+    ({ singleton, incarnation, stay }) => singleton === true && (agent?.incarnation !== incarnation || (stay === true && isGone(agent))),
+  );
+}
