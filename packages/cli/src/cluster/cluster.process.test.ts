@@ -151,6 +151,7 @@ describe("a cluster in an operator's hands", () => {
     expect(text).toMatch(/^aether_build_info\{version="[^"]+",node_version="[^"]+",cluster="hands",node="n1"\} 1$/m);
     expect(text).toMatch(/^aether_raft_voters 3$/m);
     expect(text).toMatch(/^aether_nodes\{duty="on-duty",contact="reachable"\} 3$/m);
+    expect(text).toMatch(/^aether_fences\{state="unproven"\} 0$/m);
     expect(text).toMatch(/^process_resident_memory_bytes \d{7,}$/m);
     const page = readFileSync(join(import.meta.dirname, "../../../../docs/monitoring.md"), "utf8");
     const names = [...text.matchAll(/^# TYPE (\S+) /gm)].map((match) => match[1] ?? "");

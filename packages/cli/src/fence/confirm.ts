@@ -2,7 +2,9 @@ import { beatMs, lostMs, suspectedMs } from "@aether/core/agent-protocol/times";
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { FenceShown } from "@aether/core/fence/shapes";
 import type { Api } from "../context/api.ts";
+import { readNode } from "../members/row.ts";
 import type { Invocation, Run } from "../shell/command.ts";
+import { exit, Failure } from "../shell/failure.ts";
 import { follow } from "../shell/progress.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
@@ -28,8 +30,9 @@ export async function confirmOff(api: Api, node: string, call: Invocation, shell
     const { index, changed } = await post(api, apiPaths.fences.confirm(node), { body });
     return { ready: { ...fence, index, changed } };
   };
-  // An outage is told at once here, and waited out later.
-  await readFence(api, node);
+  const first = await readFence(api, node);
+  if (first.contact === "unknown" && first.waitsFor === null && (await readNode(api, node)).left)
+    throw new Failure(exit.rejected, `${node} has left the cluster, and nothing waits for it`, "see: aether fence list");
   const progress = follow(shell);
   const waiting = {
     what: `${node} is lost`,

@@ -16,7 +16,8 @@ describe("fences on a local cluster", { timeout: 200_000 }, () => {
   async function aether(line: string, expected: number = exit.done, tries = 100): Promise<string> {
     const { code, stdout, stderr } = await operator.run(...line.split(" "));
     // Under load a member may count as silent for a moment.
-    if (tries > 0 && (code === exit.notReady || (code !== exit.done && stderr.includes("no quorum")))) return aether(line, expected, tries - 1);
+    if (tries > 0 && (code === exit.notReady || (code !== exit.done && stderr.includes("no quorum"))))
+      return aether(line, expected, tries - 1);
     expect(code, stderr + stdout).toBe(expected);
     return stderr + stdout;
   }
@@ -60,9 +61,7 @@ describe("fences on a local cluster", { timeout: 200_000 }, () => {
       operator.begin(["workload", "show", "db", "--watch"]),
     ];
     await expect.poll(() => workload.stdout(), patiently).toContain("db.0");
-    expect(await aether(`fence ${node} --because hangs --yes`)).toMatch(
-      /reads off once[^]*proven by provider[^]*is fenced/,
-    );
+    expect(await aether(`fence ${node} --because hangs --yes`)).toMatch(/reads off once[^]*proven by provider[^]*is fenced/);
     await expect.poll(() => fences.stdout(), patiently).toContain(`${node}  proven`);
     await expect.poll(() => workload.stdout(), patiently).toMatch(new RegExp(`db\\.0 +(?!${node})n\\d +running`));
     for (const { process } of [fences, workload]) process.kill();

@@ -2,9 +2,10 @@ import { Readable } from "node:stream";
 import { describe, expect, it } from "vitest";
 import { fenceRoutes } from "@aether/core/fence/routes";
 import { isUnsettled, showFence, showLevels } from "@aether/core/fence/show";
+import { NodeLeft } from "@aether/core/node/events";
 import { pathPattern, type Route } from "@aether/core/kernel/route";
 import type { Command } from "@aether/core/kernel/command";
-import { memberOf } from "@aether/core/testing/rules-bench";
+import { memberOf, readyCluster } from "@aether/core/testing/rules-bench";
 import { Market } from "@aether/node/auctions/testing/market";
 import { commands, groups } from "../commands.ts";
 import type { Api, CallOptions } from "../context/api.ts";
@@ -144,6 +145,13 @@ describe("a fence", () => {
     ]);
     expect(site.printed).toContain("a2 is left out");
   });
+});
+
+it("a member that has left no longer counts as speaking", () => {
+  const bench = readyCluster(3);
+  bench.try({ type: "ShutDownNode", id: "n3", force: true, reason: "gone" });
+  bench.world.apply([NodeLeft.of("n3", { member: 3 })]);
+  expect([bench.node("n3").contact, showFence(bench.world, "n3").contact]).toEqual(["reachable", "unknown"]);
 });
 
 describe("a statement", () => {

@@ -110,7 +110,9 @@ function missingCommand(
 ) {
   const prefix = ["aether", ...path].join(" ");
   const known = nextWords(path, commands, groups);
-  if (word === undefined) return usage(`${prefix} needs a command: ${known.join(", ")}`, `see: ${prefix} --help`);
+  const own = commands.find((command) => samePath(command.path, path))?.args[0];
+  const needs = own === undefined ? "a command" : `${own.name.toUpperCase()} or a command`;
+  if (word === undefined) return usage(`${prefix} needs ${needs}: ${known.join(", ")}`, `see: ${prefix} --help`);
   const near = suggest(word, known);
   const longer = path.length === 0 ? elsewhere(word, commands) : undefined;
   const right = longer ?? (near === undefined ? undefined : `${prefix} ${near}`);

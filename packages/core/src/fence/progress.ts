@@ -35,7 +35,9 @@ export function unprovenText(world: World, instance: string, node: string, incar
   const fact = `${instance} may still run on ${node}`;
   // An instance that outlasts a proof needs no lease, and the proof was by the lease.
   const isCovered = row?.proof === null && row.state !== "closed" && row.incarnation === incarnation;
-  const { status, next } = isCovered ? progressOf(world, node) : strandedProgress(node, incarnation !== incarnationOf(world, node));
+  const { status, next } = isCovered
+    ? progressOf(world, node)
+    : strandedProgress(node, incarnation !== incarnationOf(world, node));
   return `${fact} (fence: ${status})${next === null ? "" : `; ${next.when}: ${next.command}`}`;
 }
 
@@ -63,9 +65,10 @@ function attempt(world: World, node: string, { state, trying }: FenceRow): Progr
       : byItself("retry", "every level has failed; they are tried again");
   if (trying === null) return byItself("delay", "a level has failed; the next one starts");
   if (trying.level === "lease") return byItself("lease", "waits for the lease to run out");
+  const awaited = contactOf(world, node) === "reachable" ? "the node's silence" : "the second reading";
   return trying.offAt === null
     ? byItself("power", `${trying.level} is switching it off`)
-    : byItself("second-reading", `${trying.level} reads off; waits for the second reading`);
+    : byItself("second-reading", `${trying.level} reads off; waits for ${awaited}`);
 }
 
 function held(world: World, node: string, hold: Hold): Progress {

@@ -44,7 +44,13 @@ export const incarnationOf = (world: World, node: string): number | null => worl
 /** Its agent's; a member's own only if it has none. */
 export function contactOf(world: World, node: string) {
   const agent = world.get(agents, node)?.row;
-  return agent !== undefined && isJudged(agent) ? agent.contact : (world.get(members, node)?.row.contact ?? "unknown");
+  return agent !== undefined && isJudged(agent) ? agent.contact : memberContactOf(world, node);
+}
+
+/** Nobody listens for a member that has left, so its row would stay `reachable` for ever. */
+export function memberContactOf(world: World, node: string) {
+  const row = world.get(members, node)?.row;
+  return row === undefined || (row.left && row.contact !== "lost") ? "unknown" : row.contact;
 }
 
 /** Whether a member's machine has come after the fence. A member has no incarnation that would tell. */

@@ -26,8 +26,11 @@ export function showFence(world: World, node: string): FenceShown {
   const { row, version = 0 } = world.get(fences, node) ?? {};
   const { state, since, cause, because, requested, hold, trying, rounds, failures, proof, closed } = row ?? never;
   const stranded = strandedOn(world, node);
-const earlierBox = stranded.some(({ incarnation }) => incarnation !== incarnationOf(world, node));
-  const waiting = isOpen(world, node) && state !== "proven" ? [...new Set([...stranded, ...exclusiveOn(world, node).filter(endsByFence)])] : stranded;
+  const earlierBox = stranded.some(({ incarnation }) => incarnation !== incarnationOf(world, node));
+  const waiting =
+    isOpen(world, node) && state !== "proven"
+      ? [...new Set([...stranded, ...exclusiveOn(world, node).filter(endsByFence)])]
+      : stranded;
   const progress = stranded.length > 0 ? strandedProgress(node, earlierBox) : progressOf(world, node);
   const nextTryAt = row === undefined || state === "acting" ? Infinity : startOf(world, node, row);
   return {
@@ -68,12 +71,14 @@ export const isUnsettled = (world: World, node: string): boolean => isOpen(world
 
 const isOpen = (world: World, node: string): boolean => (world.get(fences, node)?.row.state ?? "closed") !== "closed";
 
-const exclusiveOn = (world: World, node: string): readonly PlacementRow[] => world.by(placements, "exclusive", node).map(({ row }) => row);
+const exclusiveOn = (world: World, node: string): readonly PlacementRow[] =>
+  world.by(placements, "exclusive", node).map(({ row }) => row);
 
 /** Singletons that the cluster frees by no fence of its own: those of an earlier box, and those that stay on a box that was given up. */
 function strandedOn(world: World, node: string): readonly PlacementRow[] {
   const agent = world.get(agents, node)?.row;
   return exclusiveOn(world, node).filter(
-    ({ singleton, incarnation, stay }) => singleton === true && (agent?.incarnation !== incarnation || (stay === true && isGone(agent))),
+    ({ singleton, incarnation, stay }) =>
+      singleton === true && (agent?.incarnation !== incarnation || (stay === true && isGone(agent))),
   );
 }

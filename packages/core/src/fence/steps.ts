@@ -5,11 +5,10 @@ import { levelsOf } from "../fencing/state.ts";
 import { currentGeneration } from "../generation/state.ts";
 import { reject, type Command, type Decide, type Decision } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
-import { members } from "../node/state.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { Guards } from "./guards.ts";
-import { contactOf, incarnationOf, interruption, review, startOf } from "./review.ts";
+import { contactOf, incarnationOf, interruption, memberContactOf, review, startOf } from "./review.ts";
 import { fences, type FenceRow } from "./state.ts";
 import { leaseProofMs, readingsApartMs, retryMs } from "./times.ts";
 
@@ -46,7 +45,7 @@ export const stepRules = [
   commands.RecordFenceOff.decidedBy(
     inStep((world, { trying: { level, offAt } }, { id, evidence }, at) => {
       if (offAt === null) return { events: [events.FenceReadOff.of(id, { evidence })], answer: false };
-      const speaks = contactOf(world, id) === "reachable" || world.get(members, id)?.row.contact === "reachable";
+      const speaks = contactOf(world, id) === "reachable" || memberContactOf(world, id) === "reachable";
       if (at - offAt < readingsApartMs || speaks) return { events: [], answer: false };
       return { events: [events.FenceProven.of(id, { by: level, evidence })], answer: true };
     }),
