@@ -51,10 +51,8 @@ const peerStatusMs = 900;
 export function startServices(d: Aetherd, member: RunningMember<PeerTransport>): Services {
   const { store, driver } = member;
   const { cluster, node } = d.configuration;
-  const link = makeLeaderLink({
-    tls: clientTls(d.tls, { clusterId: cluster.id }),
-    addressOf: (id) => d.dialAddressOf(store, id),
-  });
+  const tls = clientTls(d.tls, { clusterId: cluster.id });
+  const link = makeLeaderLink({ tls, addressOf: (id) => d.dialAddressOf(store, id) });
   const gateway = makeGateway({ store, link, now: () => performance.now(), random: Math.random });
   let heard: readonly PeerStatus[] = [];
   const stopRounds = roundsOf(d, member, (statuses) => (heard = statuses));
@@ -74,7 +72,6 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   const unfollowAddresses = followAddresses(d, member, gateway);
   const access = accessOf(d, member, gateway, agents);
   const unfollow = followConfiguration(d, store, backups);
-  const leader = () => leaderOf(d, store);
   let stopped: Promise<void> | null = null;
   const stop = async (handingOver: boolean): Promise<void> => {
     const handed = handingOver ? await handOver(driver, handOverMs) : "nothingToDo";
@@ -113,7 +110,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
       store,
       gateway,
       registry,
-      leader,
+      leader: () => leaderOf(d, store),
       refusalOf: (actor) => d.revocations.refusalOfActor(actor),
       onDenied: (what, caller) => d.refusals.note(what, `${caller.role}:${caller.name}`, ""),
     },
