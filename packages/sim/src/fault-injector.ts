@@ -5,7 +5,8 @@ import { DiskFaultInjector } from "./fault-injector-disks.ts";
 import { MemberFaultInjector } from "./fault-injector-members.ts";
 import type { Stream } from "./world/stream.ts";
 
-const stepMs = 50;
+const stepMs = ({ plan }: Cluster): number => (plan.profile === "fences" ? 500 : 50);
+
 export class FaultInjector {
   readonly #own = { crashes: 0, pauses: 0, partitions: 0, resets: 0, snapshotCrashes: 0, steps: 0 };
   readonly #disks: DiskFaultInjector;
@@ -71,11 +72,11 @@ export class FaultInjector {
     if (this.#odds("joint", plan.jointsPerS)) this.#members.changeSeveral();
     if (this.#odds("leave", plan.leavesPerS)) this.#members.leave();
     if (this.#odds("change", plan.changesPerS)) this.#members.change();
-    world.after(stepMs, null, "mischief", () => this.#step());
+    world.after(stepMs(this.#cluster), null, "mischief", () => this.#step());
   }
 
   #odds(kind: string, perS: number): boolean {
-    return this.#cluster.stream(`faults/${kind}`).chance((perS * stepMs) / 1000);
+    return this.#cluster.stream(`faults/${kind}`).chance((perS * stepMs(this.#cluster)) / 1000);
   }
 
   #crash(node: SimNode): void {
@@ -90,7 +91,7 @@ export class FaultInjector {
 
   #restart(node: SimNode): void {
     const { member, process } = node;
-    if (process !== null || node.gone) return;
+    if (process !== null || node.gone || !node.isOn) return;
     if (member === null) return this.#members.comeBack(node);
     node.start();
     this.#endanger(node);

@@ -20,10 +20,26 @@ export interface AgentsPlan {
   readonly badDisksPerS: number;
   readonly copiesPerS: number;
   readonly removalsPerS: number;
+  /** For all boxes together. */
+  readonly drainsPerS: number;
   /** Chance of a frame to reset its connection, and the same chance to hold it up. */
   readonly frameFaults: number;
   /** Chance that a member which is behind an agent greets it without a read barrier. */
   readonly oldEpochs: number;
+  readonly jitter?: JitterPlan;
+}
+
+export interface JitterPlan {
+  /** Chances of a frame to need a retransmission, and to reset its connection. */
+  readonly loss: number;
+  readonly resets: number;
+  /** For each box: the rate, the range of lengths, and the least time between two. */
+  readonly stallsPerS: number;
+  readonly stallMs: readonly [number, number];
+  readonly restMs: number;
+  readonly memberStallsPerS: number;
+  readonly memberStallMs: readonly [number, number];
+  readonly leaderDeathsPerS: number;
 }
 
 /** Lower seeds are named by tests and by the record of mutants. */
@@ -36,6 +52,7 @@ export function drawAgents(seed: number, off: Off): AgentsPlan {
   return {
     boxes,
     calm,
+    drainsPerS: 0.12,
     timeStepsPerS: off("skew", 0.03),
     crashesPerS: off("agentCrash", some(0.05)),
     suspendsPerS: off("agentPause", some(0.015)),

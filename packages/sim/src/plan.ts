@@ -2,9 +2,13 @@
 import type { DeviceFaults } from "./disk/device.ts";
 import type { NetworkFaults } from "./net/network.ts";
 import { agentFaultKinds, besideAgents, drawAgents, hasAgents, type AgentsPlan } from "./plan-agents.ts";
+import { besideFences, drawFences, fenceFaultKinds, type FencesPlan } from "./plan-fences.ts";
+import { withUpgrade, type UpgradePlan } from "./plan-upgrade.ts";
 import { drawWorkloads, hasWorkloads, workloadFaultKinds, type WorkloadsPlan } from "./plan-workloads.ts";
-import { drawServices, idleControllers, type ServicesPlan } from "./plan-services.ts";
+import { drawServices, type ServicesPlan } from "./plan-services.ts";
 import { makeStream, type Stream } from "./world/stream.ts";
+
+export type { UpgradePlan };
 
 /** Kinds of faults that can be taken out of a run one by one, to find the ones that matter. */
 export const faultKinds = [
@@ -37,6 +41,7 @@ export const faultKinds = [
   "refusal",
   ...agentFaultKinds,
   ...workloadFaultKinds,
+  ...fenceFaultKinds,
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
@@ -49,7 +54,7 @@ export type Defect = (typeof defects)[number];
  * faults show only where it meets itself: a half of the voters that elects, a write that ends when its entry is no more.
  */
 export const profiles = ["elections", "slowDisks", "overwrites", "snapshots"] as const;
-export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | "agents" | "workloads" | "none";
+export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | "agents" | "workloads" | "fences" | "none";
 
 export interface RunOptions {
   readonly seed: number;
@@ -63,6 +68,8 @@ export interface RunOptions {
   readonly agents?: boolean;
   /** The same for `workloads`. The seed decides only if `agents` is not given. */
   readonly workloads?: boolean;
+  /** The profile `fences`, which no seed draws by itself. */
+  readonly fences?: boolean;
   /** Taken as it is in place of what the seed would draw; `forMs` alone stands over it. */
   readonly plan?: PinnedPlan;
 }
@@ -134,17 +141,7 @@ export interface Plan extends ServicesPlan {
   readonly upgrade?: UpgradePlan;
   readonly agents?: AgentsPlan;
   readonly workloads?: WorkloadsPlan;
-}
-
-export interface UpgradePlan {
-  /** Mean time between two changes of a node's build. */
-  readonly stepMs: number;
-  /** Share of the nodes upgraded first that are taken back. */
-  readonly backShare: number;
-  /** Stands for the day after which the leader raises the level. */
-  readonly settledMs: number;
-  /** The operator does not wait for that. */
-  readonly finalizes: boolean;
+  readonly fences?: FencesPlan;
 }
 
 const sizes = [1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 7];
@@ -161,10 +158,8 @@ export function drawPlan(options: RunOptions): Plan {
   if (options.mixed === true) return withUpgrade(drawPlan({ ...options, mixed: false, agents: false }), options.forMs);
   const { seed, without = [] } = options;
   const off = leaveOut(without);
-  if (options.workloads ?? (options.agents === undefined && hasWorkloads(seed))) {
-    const plan = withAgents({ ...options, workloads: false }, { ...drawAgents(seed, off), copiesPerS: 0 });
-    return { ...plan, profile: "workloads", workloads: drawWorkloads(seed, off) };
-  }
+  if (options.fences === true || (options.workloads ?? (options.agents === undefined && hasWorkloads(seed))))
+    return withWorkloads(options, off);
   if (options.agents ?? hasAgents(seed)) return withAgents(options, drawAgents(seed, off));
   const draw = makeStream(seed, "mood");
   const profile: WorkloadProfile = draw.chance(0.5) ? "none" : draw.pick(profiles);
@@ -190,16 +185,14 @@ function withAgents(options: RunOptions, agents: AgentsPlan): Plan {
   return { ...plan, ...slower, forMs: options.forMs ?? slower.forMs, profile: "agents", agents };
 }
 
-function withUpgrade(plan: Plan, forMs: number | undefined): Plan {
-  const draw = makeStream(plan.seed, "plan/upgrade");
-  const length = draw.between(4_000, 10_000);
-  const upgrade = {
-    stepMs: (length * draw.between(0.1, 0.5)) / plan.members,
-    backShare: draw.between(0.2, 1),
-    settledMs: draw.between(100, 2_000),
-    finalizes: draw.chance(0.5),
-  };
-  return { ...plan, ...idleControllers, forMs: forMs ?? length, upgrade };
+function withWorkloads(options: RunOptions, off: Off): Plan {
+  const { seed, fences = false } = options;
+  const [agents, workloads] = [{ ...drawAgents(seed, off), copiesPerS: 0 }, drawWorkloads(seed, off)];
+  const plan = withAgents({ ...options, workloads: false, fences: false }, agents);
+  if (!fences) return { ...plan, profile: "workloads", workloads, fences: drawFences(seed, off, 0.2) };
+  const forMs = options.forMs ?? 0.7 * plan.forMs;
+  const fewer = { ...workloads, ordersPerS: workloads.ordersPerS / 10, programFaults: workloads.programFaults / 3 };
+  return { ...plan, ...besideFences(seed, agents), forMs, workloads: fewer, fences: drawFences(seed, off, 1) };
 }
 
 /** Kinds of faults that came to be later do not reach into runs that were pinned earlier. */

@@ -37,11 +37,12 @@ export async function shrink(
 }
 
 /** The one command that repeats this run. */
-export function commandFor({ seed, forMs, without = [], defect, mixed, agents, workloads }: RunOptions): string {
+export function commandFor({ seed, forMs, without = [], defect, mixed, agents, workloads, fences }: RunOptions): string {
   const parts = [`npm run sim -- --seed ${seed}`];
   if (mixed === true) parts.push("--mixed");
   if (agents === true) parts.push("--agents");
   if (workloads === true) parts.push("--workloads");
+  if (fences === true) parts.push("--fences");
   if (forMs !== undefined) parts.push(`--for ${forMs}`);
   if (without.length > 0) parts.push(`--without ${without.join()}`);
   if (defect !== undefined) parts.push(`--defect ${defect}`);

@@ -6,13 +6,14 @@ import { readRegression, writeRegression } from "./regressions.ts";
 import { commitOf } from "./soak/record.ts";
 import { runProgram } from "./program.ts";
 
-const usage = `usage: npm run sim -- --seed N [--mixed | --agents | --workloads] [--timeline] [--for MS] [--without KIND,KIND]
+const usage = `usage: npm run sim -- --seed N [--mixed | --agents | --workloads | --fences] [--timeline] [--for MS] [--without KIND,KIND]
                       [--defect NAME] [--pin FILE]
        npm run sim -- --plan FILE [--timeline] [--for MS]
   --seed N          which run to simulate: a whole number
   --mixed           the first release forms the cluster, which is upgraded under the faults
   --agents          agents join, carry jobs and fail beside the members
   --workloads       agents bid for workloads and run them
+  --fences          nodes with singletons fall silent and are fenced
   --plan FILE       the run pinned in this file (packages/sim/regressions holds some)
   --pin FILE        write the run's plan to this new file if it is broken, to be simulated again when seeds have moved
   --found TEXT      with --pin: what was wrong, for the next reader
@@ -41,6 +42,7 @@ function parse(): Options {
       mixed: { type: "boolean", default: false },
       agents: { type: "boolean", default: false },
       workloads: { type: "boolean", default: false },
+      fences: { type: "boolean", default: false },
       for: { type: "string" },
       without: { type: "string", default: "" },
       defect: { type: "string" },
@@ -51,7 +53,8 @@ function parse(): Options {
   const without = values.without.split(",").filter((kind) => kind !== "");
   const forMs = values.for === undefined ? undefined : Number(values.for);
   if ((values.seed === undefined) === (plan === undefined)) throw new Error("say --seed or --plan");
-  if (values.mixed && (values.agents || values.workloads)) throw new Error("say --mixed alone: the first release has no agents");
+  if (values.mixed && (values.agents || values.workloads || values.fences))
+    throw new Error("say --mixed alone: the first release has no agents");
   if (!Number.isSafeInteger(seed) || seed < 0) throw new Error("--seed takes a whole number");
   if (forMs !== undefined && !(forMs >= 0)) throw new Error("--for takes milliseconds");
   for (const kind of without) if (!faultKinds.includes(kind as FaultKind)) throw new Error(`no fault is called ${kind}`);
@@ -62,6 +65,7 @@ function parse(): Options {
     mixed: values.mixed,
     ...(values.agents ? { agents: true } : {}),
     ...(values.workloads ? { workloads: true } : {}),
+    ...(values.fences ? { fences: true } : {}),
     without: without as FaultKind[],
     ...(plan === undefined ? {} : { plan }),
     ...(forMs === undefined ? {} : { forMs }),

@@ -23,9 +23,10 @@ import { Client } from "./load/client.ts";
 import { Backups } from "./load/backups.ts";
 import { Restorer } from "./load/restorer.ts";
 import { FaultInjector } from "./fault-injector.ts";
+import { Fences } from "./fences/fences.ts";
 import { calm } from "./net/network.ts";
 import { LastDisk } from "./recovering/last-disk.ts";
-import { sumOf } from "./counts.ts";
+import { prefixed, sumOf } from "./counts.ts";
 import { RollingUpgrade } from "./upgrade/rolling-upgrade.ts";
 import { Workloads } from "./workloads/workloads.ts";
 import { every } from "./world/every.ts";
@@ -78,6 +79,7 @@ class Simulation {
   readonly #upgrade: RollingUpgrade | null;
   readonly #agents: Agents | null;
   readonly #workloads: Workloads | undefined;
+  readonly #fences: Fences | undefined;
   readonly #watchers: Watcher[] = [];
   #readmitting = new Set<SimNode>();
 
@@ -87,6 +89,7 @@ class Simulation {
     this.#backups = new Backups(this.cluster);
     this.#upgrade = plan.upgrade === undefined ? null : new RollingUpgrade(this.cluster, plan.upgrade);
     this.#workloads = plan.agents && plan.workloads && new Workloads(this.cluster, plan.agents, plan.workloads);
+    this.#fences = this.#workloads && plan.fences && new Fences(this.#workloads, plan.fences);
     this.#agents = plan.agents === undefined ? null : new Agents(this.cluster, plan.agents, this.#workloads?.workOf);
   }
 
@@ -101,10 +104,7 @@ class Simulation {
     this.#watch();
     const until = world.now + plan.forMs;
     this.cluster.faultsEndAt = until;
-    this.#injector.start();
-    this.#upgrade?.start();
-    this.#agents?.start();
-    this.#workloads?.start();
+    for (const part of [this.#injector, this.#upgrade, this.#agents, this.#workloads, this.#fences]) part?.start();
     await this.#pass(until, () => world.now >= until);
     this.#injector.stop();
     if (this.#upgrade !== null) this.#upgrade.resting = true;
@@ -128,25 +128,21 @@ class Simulation {
 
   counts(): Record<string, number> {
     const { history, network, counts } = this.cluster;
-    const clients = sumOf(this.#clients.map((client) => client.counts));
-    const restorers = sumOf(this.#restorers.map((restorer) => restorer.counts));
-    const watched = sumOf(this.#watchers.map((watcher) => watcher.counts));
-    const named = (prefix: string, of: Readonly<Record<string, number>>): [string, number][] =>
-      Object.entries(of).map(([name, value]) => [`${prefix}.${name}`, value]);
-    return Object.fromEntries([
-      ...named("history", { ...history.counts, ...history.restores.counts, top: history.top }),
-      ...named("faults", this.#injector.counts),
-      ...named("network", network.counts),
-      ...named("disk", counts),
-      ...named("clients", clients),
-      ...named("restorers", restorers),
-      ...named("backups", this.#backups.counts),
-      ...named("cloud", this.cluster.cloud.counts),
-      ...named("watch", watched),
-      ...named("agents", this.#agents?.counts ?? {}),
-      ...named("workloads", this.#workloads?.counts ?? {}),
-      ...named("upgrade", this.#upgrade?.counts ?? {}),
-    ]);
+    return prefixed({
+      history: { ...history.counts, ...history.restores.counts, top: history.top },
+      faults: this.#injector.counts,
+      network: network.counts,
+      disk: counts,
+      clients: sumOf(this.#clients.map((client) => client.counts)),
+      restorers: sumOf(this.#restorers.map((restorer) => restorer.counts)),
+      backups: this.#backups.counts,
+      cloud: this.cluster.cloud.counts,
+      watch: sumOf(this.#watchers.map((watcher) => watcher.counts)),
+      agents: this.#agents?.counts,
+      workloads: this.#workloads?.counts,
+      fences: this.#fences?.counts,
+      upgrade: this.#upgrade?.counts,
+    });
   }
 
   /** Virtual time passes until `met`; a violation ends it. False when the deadline came first. */
@@ -292,6 +288,7 @@ class Simulation {
       const settled = every(500, cluster.world, () => met() && wrong().length === 0);
       return this.#must(rule, limits.agents, settled, () => wrong().join("; "));
     };
+    await this.#fences?.conclude(settle);
     if (this.#agents !== null) await settle("agents settle after the faults", () => this.#agents?.unsettled() ?? []);
     await this.#workloads?.conclude(settle);
     const loads = [...this.#clients, ...this.#restorers];

@@ -11,6 +11,7 @@ import { Box, type BoxPorts } from "./box.ts";
 import { Connection } from "./connection.ts";
 import { injectFaults } from "./faults.ts";
 import { Hubs } from "./hubs.ts";
+import { injectJitter } from "./jitter.ts";
 import { Operator } from "./operator.ts";
 import { AgentRules } from "./rules.ts";
 import { Scene } from "./scene.ts";
@@ -58,6 +59,7 @@ export class Agents {
     insist(this.#scene.cluster, RaiseFeatureLevel.of(clusterName, { level: agentLevel }));
     new Operator(this.#scene, this.#boxes, addBox).start();
     injectFaults(this.#scene, this.#boxes, addBox);
+    if (this.#scene.plan.jitter !== undefined) injectJitter(this.#scene, this.#scene.plan.jitter, this.#boxes);
   }
 
   /** Empty when every living agent is served and recorded, and every other one is lost or has left. */

@@ -46,6 +46,9 @@ export class Box {
   process: Process | null = null;
   agent: Agent | null = null;
   jobs: Jobs;
+  /** Owns what happens beside the agent, from one loss of power to the next. A hypervisor can pause it. */
+  kernel = new Process("kernel");
+  isOn = false;
   /** When its agent last started or woke up. */
   actsSince = 0;
   /** It does not start again: destroyed, refused, revoked or gone. */
@@ -84,11 +87,28 @@ export class Box {
     this.#scene.cluster.world.tell(this.label, what);
   }
 
+  /** At this time of its clock, unless it loses power before. The clock begins at 0 with each loss of power. */
+  at(time: number, f: () => unknown): void {
+    this.#after(time - this.now(), this.kernel, f);
+  }
+
   start(): void {
     if (this.process !== null || this.retired) return;
+    this.isOn = true;
     this.process = new Process(this.label);
     if (this.disk.identity === undefined) this.#join(this.process);
     else this.#run(this.process, this.disk.identity);
+  }
+
+  /** Stops the agent's process alone. Returns what wakes it. */
+  hang(): () => void {
+    const [{ process }, { world }] = [this, this.#scene.cluster];
+    if (process !== null) process.paused = true;
+    return () => {
+      if (process?.alive !== true) return;
+      this.actsSince = world.now;
+      world.resume(process);
+    };
   }
 
   /** Its jobs go on. */
@@ -102,6 +122,8 @@ export class Box {
   powerOff(): void {
     this.#boots += 1;
     this.kill();
+    this.kernel.die();
+    [this.kernel, this.isOn] = [new Process("kernel"), false];
     this.#bootedAt = this.#scene.cluster.world.now;
     this.jobs = this.#noJobs();
   }

@@ -8,6 +8,7 @@ import type { Stream } from "../world/stream.ts";
 import type { Process } from "../world/world.ts";
 import type { Box } from "./box.ts";
 import { isBehind, type Serving } from "./hubs.ts";
+import { retransmissionsMs } from "./jitter.ts";
 import type { Scene } from "./scene.ts";
 import type { SessionRules } from "./session-rules.ts";
 
@@ -100,7 +101,7 @@ export class Connection implements Link {
     const odds = scene.plan.frameFaults * (kind === "joined" ? joinedTimes : 1);
     if (this.#draw.chance(odds))
       this.#busyUntil[way] = Math.max(this.#busyUntil[way], scene.cluster.world.now + this.#draw.between(0, 20_000));
-    if (!this.#draw.chance(odds)) return true;
+    if (!this.#draw.chance(scene.plan.jitter?.resets ?? odds)) return true;
     scene.count(`lost.${kind}`);
     this.#reset = true;
     this.#hangUp("reset");
@@ -114,6 +115,8 @@ export class Connection implements Link {
     if (receiver === null) return;
     const leavesAt = Math.max(world.now, this.#busyUntil[way], this.#p.box.cutUntil[way]);
     this.#busyUntil[way] = leavesAt + this.#draw.around(network.faults.meanMs);
+    const { jitter } = this.#p.scene.plan;
+    if (jitter !== undefined) this.#busyUntil[way] += retransmissionsMs(jitter.loss, this.#draw);
     world.after(this.#busyUntil[way] - world.now, receiver, "frame", () => (way === "out" || !this.#closed) && deliver());
   }
 }

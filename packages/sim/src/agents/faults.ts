@@ -54,12 +54,9 @@ function destroy(box: Box): void {
 }
 
 const suspend: Fault = (scene, box, draw) => {
-  const [{ process }, ms] = [box, lengthMs(draw)];
-  if (process === null) return;
+  const ms = lengthMs(draw);
   box.tell(`is suspended for ${ms.toFixed(0)} ms`);
-  process.paused = true;
-  box.actsSince = Math.min(scene.cluster.world.now + ms, scene.cluster.faultsEndAt);
-  scene.beforeEnd(ms, () => scene.cluster.world.resume(process));
+  scene.beforeEnd(ms, box.hang());
 };
 
 const cut =

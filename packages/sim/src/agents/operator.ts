@@ -32,7 +32,7 @@ export class Operator {
     const hasJobs = scene.cluster.plan.workloads === undefined;
     scene.repeat("placing", hasJobs ? 0.4 : 0, () => this.#place(`plain${this.#draw.below(boxes)}`, this.#draw.chance(0.1)));
     scene.repeat("moving", hasJobs ? 1 : 0, () => this.#moveSingletons());
-    scene.repeat("draining", 0.12, () => this.#drain());
+    scene.repeat("draining", scene.plan.drainsPerS, () => this.#drain());
     scene.repeat("removing", removalsPerS * boxes, () => this.#remove());
     scene.repeat("progress", 0.5, () => this.#draw.pick(this.#boxes).jobs.advance());
   }

@@ -38,6 +38,7 @@ export class ExpectedViews {
         carries: ["joining", "on-duty"].includes(own.duty) || own.evacuating,
         since: own.since.index,
         boot: own.report?.stamp.boot ?? null,
+        ...(own.report?.state.watchdog && { watchdog: own.report.state.watchdog }),
       };
       for (const { id, row } of allJobs) if (row.node === name) things[`job/${id}`] = row.needs > agentLevel ? refusal : row.text;
       const [changes, text] = [this.#changes.get(name) ?? [], lineOf(things)];

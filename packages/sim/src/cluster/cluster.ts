@@ -1,6 +1,7 @@
 /** The nodes of one run, the network between them, and what everybody in the simulator needs to know of the whole. */
 import type { Command } from "@aether/core/kernel/command";
 import type { Registry } from "@aether/core/kernel/registry";
+import type { OpenSwitch } from "@aether/node/fencing/power-switch";
 import type { Liveness } from "@aether/node/sessions/liveness";
 import type { Question, Reply } from "@aether/node/sessions/questions";
 import { applyConfigChange, decodeConfigChange } from "@aether/raft/core/config-change";
@@ -65,6 +66,8 @@ export class Cluster {
   /** Sees every process of the present build that begins to take part. */
   onRuns: (parts: StartParts, running: Running, liveness: Liveness) => void = () => undefined;
   askAgents: (asker: StartParts, question: Question) => Promise<readonly Reply[]> = () => Promise.resolve([]);
+  /** In runs with workloads. */
+  switchesOf: ((process: Process) => OpenSwitch) | undefined;
   /** Sees every member that begins to lead. */
   onLeads: (node: SimNode) => void = () => undefined;
   /** Sees every piece of a snapshot that a node has received and written, and when all of it counts. */

@@ -40,7 +40,7 @@ export function startControllers(parts: StartParts, running: Running): void {
   if ("makeLeaderDuties" in node.build) return pollDuties(parts, node.build as PollingBuild, options);
   const liveness = new Liveness({ store, gateway: running.gateway, timers: clock });
   cluster.onRuns(parts, running, liveness);
-  const otherSwitch: OpenSwitch = () => Promise.reject(new Error("no switch answers"));
+  const otherSwitch: OpenSwitch = cluster.switchesOf?.(parts.process) ?? (() => Promise.reject(new Error("no switch answers")));
   node.build.startControllers({
     openSwitch: async (name, level, signal) =>
       level.type === "provider" && store.world.get(instances, name) !== undefined

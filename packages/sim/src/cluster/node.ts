@@ -54,6 +54,8 @@ export class SimNode {
   build: Build;
   disk = new Disk();
   process: Process | null = null;
+  /** False while a fence keeps it from restarting. */
+  isOn = true;
   opened: Opened | null = null;
   running: Running | null = null;
   backups: ServedBackups | null = null;
@@ -133,6 +135,7 @@ export class SimNode {
 
   /** Starts a process on the disk. */
   start(): void {
+    this.isOn = true;
     const { world } = this.#cluster;
     const process = new Process(this.name);
     this.process = process;

@@ -42,15 +42,11 @@ export function runSeeds(
 ): Promise<Outcome> {
   return new Promise((resolve) => {
     const env = { ...process.env, NODE_COMPILE_CACHE: join(dirname(program), "compiled") };
-    const child = fork(
-      program,
-      [JSON.stringify({ seeds, mixed, agents: profile === "agents", workloads: profile === "workloads" })],
-      {
-        stdio: ["ignore", "ignore", "pipe", "ipc"],
-        execArgv: [],
-        env,
-      },
-    );
+    const child = fork(program, [JSON.stringify({ seeds, mixed, agents: false, ...(profile && { [profile]: true }) })], {
+      stdio: ["ignore", "ignore", "pipe", "ipc"],
+      execArgv: [],
+      env,
+    });
     let loaded = false;
     let simulated = 0;
     let words = "";

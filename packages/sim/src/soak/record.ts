@@ -25,6 +25,7 @@ export interface SoakRecord {
   /** All seeds were run with agents. */
   readonly agents?: boolean;
   readonly workloads?: boolean;
+  readonly fences?: boolean;
   /** The first seed, and the last that was begun. */
   readonly from: number;
   readonly to: number;
@@ -133,6 +134,8 @@ export function soakPage(records: readonly SoakRecord[]): string {
     ["events", total((record) => record.steps)],
     ["entries applied", counts["history.applied"] ?? 0],
     ["elections won", counts["history.elections"] ?? 0],
+    ["runs with the profile `fences`", total((record) => (record.fences === true ? record.runs : 0))],
+    ["placements ended by a fence", counts["workloads.PlacementFenced"] ?? 0],
     ["client requests", asked],
     ["member states compared at the same index", counts["history.compared"] ?? 0],
   ] as const;

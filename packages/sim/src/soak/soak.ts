@@ -19,6 +19,7 @@ export interface SoakOptions {
   /** Only runs with agents. */
   readonly agents?: boolean;
   readonly workloads?: boolean;
+  readonly fences?: boolean;
   readonly onBroken?: (simulation: BrokenRun) => void;
 }
 
@@ -34,8 +35,13 @@ const resourceLimits = { maxYoungGenerationSizeMb: 64 };
 
 export const runOf = (
   seed: number,
-  { mixed = false, agents = false, workloads = false }: Pick<SoakOptions, "mixed" | "agents" | "workloads">,
-): RunOptions => (workloads ? { seed, workloads } : agents ? { seed, agents } : { seed, mixed });
+  {
+    mixed = false,
+    agents = false,
+    workloads = false,
+    fences = false,
+  }: Pick<SoakOptions, "mixed" | "agents" | "workloads" | "fences">,
+): RunOptions => (fences ? { seed, fences } : workloads ? { seed, workloads } : agents ? { seed, agents } : { seed, mixed });
 
 export class Soak {
   readonly #options: SoakOptions;
@@ -80,6 +86,7 @@ export class Soak {
       ...(this.#options.mixed === true ? { mixed: true } : {}),
       ...(this.#options.agents === true ? { agents: true } : {}),
       ...(this.#options.workloads === true ? { workloads: true } : {}),
+      ...(this.#options.fences === true ? { fences: true } : {}),
       from: this.#options.from,
       to: this.#next - 1,
       runs: this.#runs,

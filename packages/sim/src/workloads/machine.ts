@@ -1,6 +1,8 @@
 /** What a box has for workloads: records and volumes on its disk, programs, and the product's supervisor in each process of its agent. */
+import { agents } from "@aether/core/agent/state";
 import { bidTopic, windowMs, type Announcement, type BidAnswer } from "@aether/core/bid/protocol";
 import { answerOf } from "@aether/core/bid/score";
+import type { World } from "@aether/core/kernel/world";
 import { reservedIn } from "@aether/node/agent/bid/offer";
 import type { Task } from "@aether/node/agent/runtime/runtime";
 import { emptyView } from "@aether/node/agent/view";
@@ -9,24 +11,43 @@ import { Supervisor } from "@aether/node/agent/work/supervisor";
 import { volumeIdsOf } from "@aether/node/agent/work/view";
 import type { Box, BoxWork, WorkHost } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";
+import { Deadman, type Watchdog } from "./deadman.ts";
 import { Programs } from "./programs.ts";
 import { hasProgram, offerOf } from "./specs.ts";
+
+/** The one that has the name now. */
+export const machineOf = (rows: World, machines: readonly Machine[], node: string): Machine | undefined =>
+  machines.find(({ box }) => box.key === rows.get(agents, node)?.row.key);
 
 export class Machine {
   readonly box: Box;
   readonly programs: Programs;
   readonly records = new Map<string, TaskRecord>();
   readonly volumes = new Set<string>();
+  readonly watchdog: Watchdog;
   readonly #scene: Scene;
-  #lease = { boot: "", until: 0 };
+  readonly #deadmen = new Map<string, Deadman>();
 
   constructor(scene: Scene, box: Box) {
     [this.#scene, this.box, this.programs] = [scene, box, new Programs(scene, box)];
+    const draw = scene.cluster.stream(`workloads/watchdog ${box.label}`);
+    this.watchdog = draw.chance(0.4) ? undefined : { timeoutMs: draw.pick([2_000, 10_000]), virtual: draw.chance(0.3) };
+  }
+
+  /** Of this boot. */
+  get deadman(): Deadman {
+    const deadman = this.#deadmen.get(this.box.boot) ?? new Deadman(this.#scene, this.box, this.programs, this.watchdog);
+    this.#deadmen.set(this.box.boot, deadman);
+    return deadman;
   }
 
   supervise(host: WorkHost, beforeStart: (task: Task) => void): BoxWork {
-    const { boot, write } = host;
-    const runtime = this.programs.runtimeFor(host, beforeStart);
+    const [{ write }, { deadman, watchdog }] = [host, this];
+    const runtime = this.programs.runtimeFor(host, (task) => {
+      // The deadman's gate: the agent may have hung since it looked at its lease.
+      if (task.template.singleton && deadman.leaseUntil <= host.clock.now()) throw new Error("the lease has run out");
+      beforeStart(task);
+    });
     const ports: WorkPorts = {
       ...host,
       // Rounding can leave a rest of a wait that is too small to move virtual time.
@@ -34,7 +55,7 @@ export class Machine {
       store: {
         save: (record) => write(() => this.records.set(record.id, record)),
         delete: (id) => write(() => this.records.delete(id)),
-        saveLease: (until) => void (this.#lease = { boot, until }),
+        saveLease: (until) => deadman.renew(until),
       },
       resources: {
         acquire: async (id, assignment) => {
@@ -50,9 +71,12 @@ export class Machine {
       checkHealth: ({ id }) => new Promise((pass) => this.programs.latest.get(id)?.hangs === false && pass()),
     };
     if (this.programs.running.length > 0) this.#scene.count("adoptions");
-    const stored = { records: [...this.records.values()], leaseUntil: this.#lease.boot === boot ? this.#lease.until : 0 };
+    const supervisor = new Supervisor(ports, { records: [...this.records.values()], leaseUntil: deadman.leaseUntil });
     return {
-      work: new Supervisor(ports, stored),
+      work: {
+        obey: (orders) => supervisor.obey(orders),
+        observe: () => ({ ...supervisor.observe(), ...(watchdog && { watchdog }) }),
+      },
       topics: new Map([[bidTopic, (body) => this.#bid(host, body as Announcement)]]),
     };
   }

@@ -12,7 +12,7 @@ import type { Scene } from "../agents/scene.ts";
 import { insist } from "../cluster/newcomers.ts";
 import type { WorkloadsPlan } from "../plan-workloads.ts";
 import { placed, wanted } from "./rows.ts";
-import { drawSpec, tenant, workloadNames } from "./specs.ts";
+import { drawSpec, singletonOnEach, tenant, workloadNames } from "./specs.ts";
 
 export const purge = (workload: string): Command => RemoveWorkload.of(workload, { purge: true, volumes: true });
 export const giveUp = (node: string): Command => ShutDownAgent.of(node, { force: true, reason: "simulated" });
@@ -21,7 +21,10 @@ export function operate(scene: Scene, { ordersPerS, preemption, biddersMax }: Wo
   const { cluster } = scene;
   const draw = cluster.stream("workloads/operator");
   const share = draw.between(0.3, 0.9);
-  const names = workloadNames.filter((name) => name === "db" || draw.chance(share));
+  const names =
+    cluster.plan.profile === "fences"
+      ? ["db", "lock", "web"]
+      : workloadNames.filter((name) => name === "db" || draw.chance(share));
   const declare = (name: string): Command => DeclareWorkload.of(name, { spec: drawSpec(name, draw) });
   const setQuota = (): Command =>
     SetTenant.of(tenant, {
@@ -40,10 +43,14 @@ export function operate(scene: Scene, { ordersPerS, preemption, biddersMax }: Wo
     (name) => draw.pick([StopWorkload.of(name, {}), RemoveWorkload.of(name, {}), purge(name)]),
   ];
   const send = (commands: Command | readonly Command[]): void => [commands].flat().forEach((command) => cluster.order(command));
-  insist(cluster, SetPool.of("default", { pool: { ...defaultPool, preemption, biddersMax } }));
-  insist(cluster, setQuota(), () => scene.beforeEnd(draw.between(0, 8_000), () => send(names.map(declare))));
+  insist(cluster, SetPool.of("default", { pool: { ...defaultPool, ...cluster.plan.fences?.pool, preemption, biddersMax } }));
+  if (scene.plan.jitter !== undefined)
+    return scene.beforeEnd(15_000, () =>
+      insist(cluster, DeclareWorkload.of("db", { spec: singletonOnEach(scene.plan.boxes, draw) })),
+    );
+  insist(cluster, setQuota(), () => scene.beforeEnd(draw.between(0, cluster.plan.profile === "fences" ? 3_000 : 8_000), () => send(names.map(declare))));
   scene.repeat("workload orders", ordersPerS, () => send(draw.pick(orders)(draw.pick(names))));
-  scene.repeat("giving up", 0.04, () =>
+  scene.repeat("giving up", cluster.plan.profile === "fences" ? 0.01 : 0.04, () =>
     send(
       scene.rows
         .by(agents, "contact", "lost")

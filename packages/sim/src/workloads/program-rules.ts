@@ -1,5 +1,4 @@
 /** What must hold of the programs that really run, judged before each start and after each entry. */
-import { stopMs } from "@aether/core/agent-protocol/times";
 import type { Task } from "@aether/node/agent/runtime/runtime";
 import type { Scene } from "../agents/scene.ts";
 import { hold } from "../checks/violation.ts";
@@ -12,10 +11,9 @@ export class ProgramRules {
   readonly #scene: Scene;
   readonly #machines: readonly Machine[];
   readonly #ended = new Set<string>();
-  readonly #abandoned = new Set<string>();
   readonly #jobs = new Set<string>();
-  /** Where each singleton instance ran last. */
-  readonly #ranOn = new Map<string, Machine>();
+  /** Where each singleton instance ran last, and with which epoch. A run has one generation. */
+  readonly #ranOn = new Map<string, { readonly machine: Machine; readonly index: number }>();
 
   constructor(scene: Scene, machines: readonly Machine[]) {
     [this.#scene, this.#machines] = [scene, machines];
@@ -23,7 +21,6 @@ export class ProgramRules {
 
   committed(event: WorkEvent): void {
     const { id } = event;
-    if (event.type === "PlacementAbandoned") this.#abandoned.add(id);
     if (event.type !== "PlacementReported") return;
     const { phase } = event.state;
     this.#scene.count(`phase.${phase}`);
@@ -37,8 +34,8 @@ export class ProgramRules {
 
   checkLeases(): void {
     for (const machine of this.#machines) {
-      if (machine.box.jobs.mayRunSingletons || !this.#couldAct(machine)) continue;
-      const singletons = machine.programs.running.filter(({ template }) => template.singleton);
+      if (machine.box.jobs.mayRunSingletons || machine.box.kernel.paused || machine.deadman.isStuck) continue;
+      const { singletons } = machine.programs;
       hold(singletons.length === 0, "a singleton ends with its lease", () => `${machine.box.label} runs ${idsOf(singletons)}`);
     }
   }
@@ -58,25 +55,17 @@ export class ProgramRules {
 
   #startsSingleton(machine: Machine, task: Task): void {
     const instance = `${task.workload}.${task.slot}.`;
-    if (this.#needsFence(machine, task)) return;
     for (const other of this.#machines) {
-      const twin = other.programs.running.find((each) => each.id.startsWith(instance) && !this.#needsFence(other, each));
+      const twin = other.programs.running.find((each) => each.id.startsWith(instance));
       hold(
         twin === undefined,
         "no singleton runs twice",
         () => `${task.id} on ${machine.box.label}, ${twin?.id} on ${other.box.label}`,
       );
     }
-    if ((this.#ranOn.get(instance) ?? machine) !== machine) this.#scene.count("movedSingletons");
-    this.#ranOn.set(instance, machine);
-  }
-
-  /** An operator has given up a box that has power, and whose agent could not act. The product promises nothing then. */
-  #needsFence(machine: Machine, { id }: Task): boolean {
-    return this.#abandoned.has(id) && !this.#couldAct(machine);
-  }
-
-  #couldAct({ box }: Machine): boolean {
-    return box.process?.paused === false && this.#scene.cluster.world.now > box.actsSince + stopMs;
+    const last = this.#ranOn.get(instance) ?? { machine, index: 0 };
+    hold(task.index >= last.index, "no older epoch runs after a newer", () => `${task.id} of ${task.index} after ${last.index}`);
+    if (last.machine !== machine) this.#scene.count("movedSingletons");
+    this.#ranOn.set(instance, { machine, index: task.index });
   }
 }

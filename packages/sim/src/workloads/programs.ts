@@ -32,6 +32,15 @@ export class Programs {
     return [...this.latest.values()].filter((program) => this.#runs(program)).map(({ task }) => task);
   }
 
+  /** On a paused machine they count as running: they can go on at any time. */
+  get singletons(): readonly Task[] {
+    return this.running.filter(({ template }) => template.singleton);
+  }
+
+  killSingletons(): void {
+    for (const program of this.latest.values()) if (program.task.template.singleton) this.#end(program, 137);
+  }
+
   runtimeFor({ clock }: WorkHost, beforeStart: (task: Task) => void): Runtime {
     const wait = (meanMs: number) => new Promise<void>((resume) => clock.after(this.#draw.around(meanMs), resume));
     // A dead process hears of no exit.
@@ -58,6 +67,8 @@ export class Programs {
       stop: async ({ id }, graceMs) => {
         const program = this.latest.get(id);
         if (program === undefined || !this.#runs(program)) return;
+        if (!program.signalled && program.task.template.singleton && clock.now() >= this.#box.jobs.leaseUntil)
+          this.#scene.count("leaseStops");
         program.signalled = true;
         if (!program.hangs) this.#endIn(this.#draw.around(this.#draw.pick([50, 4_000])), program, 0);
         clock.after(graceMs, () => this.#endIn(0, program, 137));
@@ -81,12 +92,14 @@ export class Programs {
   }
 
   #endIn(ms: number, program: Program, code: number): void {
-    this.#scene.cluster.world.after(ms, null, "exit", () => {
-      if (!this.#runs(program)) return;
-      this.#box.tell(`${program.task.id} exits with ${code}`);
-      this.#scene.count(`exit.${code}`);
-      program.exited.resolve((program.exit = exitOf(code)));
-    });
+    this.#scene.cluster.world.after(ms, this.#box.kernel, "exit", () => this.#end(program, code));
+  }
+
+  #end(program: Program, code: number): void {
+    if (!this.#runs(program)) return;
+    this.#box.tell(`${program.task.id} exits with ${code}`);
+    this.#scene.count(`exit.${code}`);
+    program.exited.resolve((program.exit = exitOf(code)));
   }
 
   #runs({ exit, boot }: Program): boolean {

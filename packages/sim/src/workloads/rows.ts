@@ -1,5 +1,6 @@
 /** What the checks read: scans of the committed rows, without the scheduler's indexes, sums and predicates. */
 import { agents } from "@aether/core/agent/state";
+import { fences } from "@aether/core/fence/state";
 import type { World } from "@aether/core/kernel/world";
 import { placements, type PlacementRow } from "@aether/core/placement/state";
 import { tenants } from "@aether/core/tenant/state";
@@ -26,13 +27,20 @@ export const mayOverlap = ({ type, template }: WorkloadSpec): boolean =>
 
 export function takesWork(rows: World, node: string): boolean {
   const row = rows.get(agents, node)?.row;
-  return row?.duty === "on-duty" && row.contact === "reachable" && !row.revoked;
+  const isFenced = ["acting", "proven"].includes(rows.get(fences, node)?.row.state ?? "");
+  return row?.duty === "on-duty" && row.contact === "reachable" && !row.revoked && !isFenced;
+}
+
+export function hasProof(rows: World, node: string, incarnation: number): boolean {
+  const row = rows.get(fences, node)?.row;
+  return row?.state === "proven" && row.incarnation === incarnation;
 }
 
 /** By the last word of a node that is not known to be away. */
 export function serves(rows: World, { node, incarnation, report, run }: Placed): boolean {
   const row = rows.get(agents, node)?.row;
-  if (row?.incarnation !== incarnation || row.contact === "lost" || row.revoked || row.left) return false;
+  if (row?.incarnation !== incarnation || row.contact === "lost" || row.revoked || row.left || hasProof(rows, node, incarnation))
+    return false;
   return report?.state.phase === "running" && report.state.run === run && ["healthy", "unchecked"].includes(report.state.health);
 }
 

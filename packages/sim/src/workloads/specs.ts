@@ -37,6 +37,12 @@ export function drawSpec(name: string, draw: Stream): WorkloadSpec {
   );
 }
 
+export const singletonOnEach = (nodes: number, draw: Stream): WorkloadSpec => ({
+  ...drawSpec("db", draw),
+  replicas: nodes,
+  spread: { by: "node", strict: true },
+});
+
 const numberOf = (node: string): number => Number(node.slice(1));
 
 /** The memory that instances may reserve. */

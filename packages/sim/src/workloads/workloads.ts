@@ -19,31 +19,31 @@ import { ProgramRules } from "./program-rules.ts";
 const idleMs = 35_000;
 
 export class Workloads {
-  readonly #scene: Scene;
+  readonly scene: Scene;
   readonly #plan: WorkloadsPlan;
-  readonly #machines: Machine[] = [];
+  readonly machines: Machine[] = [];
   readonly #logRules: LogRules;
   readonly #programRules: ProgramRules;
   #lastWrite = { at: 0, what: "" };
 
   constructor(cluster: Cluster, agentsPlan: AgentsPlan, plan: WorkloadsPlan) {
-    [this.#scene, this.#plan] = [new Scene(cluster, agentsPlan), plan];
-    this.#logRules = new LogRules(this.#scene);
-    this.#programRules = new ProgramRules(this.#scene, this.#machines);
+    [this.scene, this.#plan] = [new Scene(cluster, agentsPlan), plan];
+    this.#logRules = new LogRules(this.scene);
+    this.#programRules = new ProgramRules(this.scene, this.machines);
   }
 
   get counts(): Readonly<Record<string, number>> {
-    return this.#scene.counts;
+    return this.scene.counts;
   }
 
   readonly workOf = (box: Box, host: WorkHost): BoxWork => {
-    const machine = this.#machines.find((each) => each.box === box) ?? new Machine(this.#scene, box);
-    if (!this.#machines.includes(machine)) this.#machines.push(machine);
-    return machine.supervise(host, (task) => this.#scene.cluster.observe(() => this.#programRules.beforeStart(machine, task)));
+    const machine = this.machines.find((each) => each.box === box) ?? new Machine(this.scene, box);
+    if (!this.machines.includes(machine)) this.machines.push(machine);
+    return machine.supervise(host, (task) => this.scene.cluster.observe(() => this.#programRules.beforeStart(machine, task)));
   };
 
   start(): void {
-    const { cluster } = this.#scene;
+    const { cluster } = this.scene;
     const [{ askAgents }, { onEntry }] = [cluster, cluster.history];
     cluster.history.onEntry = (events, index) => {
       onEntry(events, index);
@@ -51,27 +51,28 @@ export class Workloads {
       cluster.observe(() => this.#committed(ours as WorkEvent[], index));
     };
     cluster.askAgents = (parts, question) => askAgents(parts, question).finally(this.#strikeLeader(parts.node));
-    operate(this.#scene, this.#plan);
+    operate(this.scene, this.#plan);
   }
 
   /** `must` lets time pass until the list is empty. The agents have settled. */
   async conclude(must: (rule: string, wrong: () => readonly string[]) => Promise<void>): Promise<void> {
-    const { cluster, rows, counts } = this.#scene;
-    const outcome = (): Outcome => new Outcome(rows, this.#machines);
+    const { cluster, rows, counts } = this.scene;
+    const outcome = (): Outcome => new Outcome(rows, this.machines);
     const schedules = () =>
       [...rows.all(workloads)].filter(({ row }) => row.wanted === "running" && row.spec.schedule !== undefined);
     const runs = counts["WorkloadRunDue"];
     await must("all that fits runs, and nothing else", () => {
       for (const { id, row } of rows.all(agents))
-        if (!row.left && !this.#machines.some(({ box }) => !box.retired && box.key === row.key)) cluster.order(giveUp(id));
+        if (!row.left && !this.machines.some(({ box }) => !box.retired && box.key === row.key)) cluster.order(giveUp(id));
       const resting = schedules().filter(({ row }) => isBetweenRuns(row) && counts["WorkloadRunDue"] === runs);
       return [...outcome().gaps(), ...resting.map(({ id }) => `${id} does not come due`)];
     });
+    if (cluster.plan.profile === "fences") return;
     await must("an idle cluster writes nothing", () => {
       for (const { id } of schedules()) cluster.order(StopWorkload.of(id, {}));
       return cluster.world.now < this.#lastWrite.at + idleMs ? [this.#lastWrite.what] : outcome().gaps();
     });
-    if (rows.count("auction") > 0) this.#scene.count("idleWhileWaiting");
+    if (rows.count("auction") > 0) this.scene.count("idleWhileWaiting");
     await must("no reservation is leaked", () => {
       for (const { id, row } of rows.all(workloads)) if (row.wanted !== "purged") cluster.order(purge(id));
       return outcome().leftovers();
@@ -79,11 +80,11 @@ export class Workloads {
   }
 
   #committed(events: readonly WorkEvent[], index: number): void {
-    const { world } = this.#scene.cluster;
+    const { world } = this.scene.cluster;
     for (const event of events) {
       this.#lastWrite = { at: world.now, what: `${index} ${event.type} ${event.id} ${detailOf(event)}` };
       world.tell("log", this.#lastWrite.what);
-      this.#scene.count(event.type);
+      this.scene.count(event.type);
       this.#programRules.committed(event);
       if (event.type === "PlacementMade") this.#strikeWinner(event.node);
     }
@@ -92,16 +93,16 @@ export class Workloads {
   }
 
   #strikeWinner(node: string): void {
-    const draw = this.#scene.cluster.stream("workloads/winners");
-    const winner = this.#machines.find(({ box }) => box.name === node && !box.spared && box.process?.paused === false);
-    if (winner === undefined || !this.#scene.hasFaults || !draw.chance(this.#plan.deadWinners)) return;
-    this.#scene.count("deadWinners");
-    reboot(this.#scene, winner.box, draw);
+    const draw = this.scene.cluster.stream("workloads/winners");
+    const winner = this.machines.find(({ box }) => box.name === node && !box.spared && box.process?.paused === false);
+    if (winner === undefined || !this.scene.hasFaults || !draw.chance(this.#plan.deadWinners)) return;
+    this.scene.count("deadWinners");
+    reboot(this.scene, winner.box, draw);
   }
 
   /** A frozen leader wakes up deposed, with bids in its hand. Returns the canceller, for the end of the window. */
   #strikeLeader(node: SimNode): () => void {
-    const [scene, { process }] = [this.#scene, node];
+    const [scene, { process }] = [this.scene, node];
     const [{ world }, draw] = [scene.cluster, scene.cluster.stream("workloads/leaders")];
     return world.after(draw.around(2), null, "auction", () => {
       if (

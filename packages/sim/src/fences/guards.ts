@@ -1,0 +1,51 @@
+/** The guards of docs/internals/fences.md, written a second time as scans of the committed rows. */
+import { agents, type AgentRow } from "@aether/core/agent/state";
+import type { Hold } from "@aether/core/fence/events";
+import { fences } from "@aether/core/fence/state";
+import { fencings } from "@aether/core/fencing/state";
+import type { World } from "@aether/core/kernel/world";
+import { members } from "@aether/core/node/state";
+import { defaultPool, pools } from "@aether/core/pool/state";
+import { hasProof, placed, wanted } from "../workloads/rows.ts";
+
+export const isSilent = (row: AgentRow | undefined): boolean => row?.contact === "suspected" || row?.contact === "lost";
+
+/** All that stand against the node's fence. */
+export function holdsOf(rows: World, node: string): readonly Hold[] {
+  const isAutomatic = rows.get(fences, node)?.row.cause !== "operator";
+  const duty = rows.get(agents, node)?.row.duty;
+  const stands: Record<Hold, boolean> = {
+    lock: (rows.get(fencings, node)?.row.lock ?? null) !== null,
+    quorum: rows.get(members, node) !== undefined && !hasQuorumWithout(rows, node),
+    maintenance: isAutomatic && (duty === "draining" || duty === "decommissioned"),
+    stay: isAutomatic && placed(rows, { node, stay: true, ...wanted }).length > 0,
+    pool: isAutomatic && isMassSilence(rows),
+  };
+  return (Object.keys(stands) as Hold[]).filter((hold) => stands[hold]);
+}
+
+/** What the node's present box carries that could run elsewhere. Of a box that was given up only singletons count. */
+export function strandedOn(rows: World, node: string) {
+  const row = rows.get(agents, node)?.row;
+  if (row === undefined || row.vacated) return [];
+  return placed(rows, { node, incarnation: row.incarnation, ended: null }).filter(
+    ({ workloadType, stay, singleton }) =>
+      workloadType !== "daemon" && stay !== true && (singleton === true || !(row.left || row.revoked)),
+  );
+}
+
+function isMassSilence(rows: World): boolean {
+  const { fenceGuardNodes, fenceGuardPercent } = rows.get(pools, "default")?.row ?? defaultPool;
+  const onDuty = [...rows.all(agents)].filter(
+    ({ id, row }) => row.duty === "on-duty" && !row.revoked && !hasProof(rows, id, row.incarnation),
+  );
+  const silent = onDuty.filter(({ row }) => isSilent(row)).length;
+  return silent >= fenceGuardNodes && silent / onDuty.length > fenceGuardPercent / 100;
+}
+
+function hasQuorumWithout(rows: World, node: string): boolean {
+  const voters = [...rows.all(members)].filter(({ row }) => !row.left && (row.duty !== "joining" || row.retired.length > 0));
+  const isFenced = (id: string): boolean => id === node || ["acting", "proven"].includes(rows.get(fences, id)?.row.state ?? "");
+  const left = voters.filter(({ id, row }) => row.contact === "reachable" && row.duty !== "joining" && !isFenced(id));
+  return left.length > voters.length / 2;
+}

@@ -1,0 +1,45 @@
+/** `npm run jitter`: counts the fences of a cluster whose boxes are all sound, under delays, losses, stalls and elections. */
+import { parseArgs } from "node:util";
+import { sumOf } from "./counts.ts";
+import { falseFencesOf, jitterPlan } from "./fences/jitter-run.ts";
+import { runProgram } from "./program.ts";
+import { simulate } from "./simulation.ts";
+
+const usage = `usage: npm run jitter -- [--hours H] [--stall S] [--from SEED] [--timeline]
+  --hours H     virtual time, in runs of half an hour (default 10)
+  --stall S     every stall of a box lasts so many seconds (default: 0.05 to 3)
+  --from SEED   the first seed (default 1)
+  --timeline    print what happened, in virtual seconds
+exit code: 0 no box was switched off, 1 one was or a rule was broken, 2 usage
+`;
+const [hourMs, runMs] = [3_600_000, 1_800_000];
+
+function parse() {
+  const text = { type: "string" } as const;
+  const { values } = parseArgs({ options: { hours: text, stall: text, from: text, timeline: { type: "boolean" } } });
+  const [hours, from] = [Number(values.hours ?? 10), Number(values.from ?? 1)];
+  const stallMs = values.stall === undefined ? undefined : 1_000 * Number(values.stall);
+  if (!(hours > 0)) throw new Error("--hours takes a number above 0");
+  if (stallMs !== undefined && !(stallMs > 0 && stallMs <= 120_000)) throw new Error("--stall takes seconds above 0, up to 120");
+  if (!Number.isSafeInteger(from) || from < 0) throw new Error("--from takes a whole number");
+  return { totalMs: hours * hourMs, from, stallMs, timeline: values.timeline === true };
+}
+
+const say = (line: string): boolean => process.stdout.write(`${line}\n`);
+
+await runProgram(usage, parse, async ({ totalMs, from, stallMs, timeline }) => {
+  let total: Readonly<Record<string, number>> = falseFencesOf({});
+  say(["hours", ...Object.keys(total)].join("  "));
+  for (let [seed, doneMs] = [from, 0]; doneMs < totalMs; seed++) {
+    const report = await simulate({ seed, plan: jitterPlan(seed, Math.min(runMs, totalMs - doneMs), stallMs) });
+    if (timeline) say(report.timeline.join("\n"));
+    if (report.violation !== null) {
+      say(`BROKEN seed ${seed}: ${report.violation.message}`);
+      return 1;
+    }
+    [total, doneMs] = [sumOf([total, falseFencesOf(report.counts)]), doneMs + report.plan.forMs];
+    const row = Object.entries({ hours: (doneMs / hourMs).toFixed(1), ...total });
+    say(row.map(([name, count]) => `${count}`.padStart(name.length)).join("  "));
+  }
+  return total["switched off"] === 0 ? 0 : 1;
+});
