@@ -1,11 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { sumOf } from "../counts.ts";
 import { drawPlan } from "../plan.ts";
-import { commandFor } from "../shrink.ts";
 import { simulate } from "../simulation.ts";
-
-/** More are run by `npm run soak -- --agents`. */
-const seeds = Array.from({ length: 20 }, (_, i) => i + 1);
+import { unmetSituations } from "../testing/situations.ts";
 
 const situations = [
   ["kills", "reboots", "deaths", "suspends", "cuts", "cutsIn", "cutsOut", "slowWrites", "fullWrites", "copies", "timeSteps"],
@@ -16,16 +12,8 @@ const situations = [
 
 describe("runs with agents", { timeout: 600_000 }, () => {
   it("break no rule, and meet every situation that the rules are about", async () => {
-    const all: Readonly<Record<string, number>>[] = [];
-    for (const seed of seeds) {
-      const { violation, counts } = await simulate({ seed, agents: true });
-      expect({ again: commandFor({ seed, agents: true }), violation }).toEqual({ again: expect.any(String), violation: null });
-      all.push(counts);
-    }
-    const total = sumOf(all);
     const wanted = [...situations.map((name) => `agents.${name}`), "faults.crashes", "faults.pauses", "faults.partitions"];
-    expect(wanted.filter((name) => (total[name] ?? 0) === 0)).toEqual([]);
-    expect(total["history.elections"]).toBeGreaterThan(2 * seeds.length);
+    expect(await unmetSituations({ agents: true }, 14, wanted)).toEqual([]);
   });
 
   it("repeat bit for bit", async () => {

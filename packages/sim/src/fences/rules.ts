@@ -31,10 +31,10 @@ export class FenceRules {
     if (type === "FenceLevelStarted" || type === "FencePowerOffOrdered") this.#acts(id);
     if (type === "FencePowerOffOrdered") this.#orders.set(id, [...orders, { withdrawnAt: Infinity }]);
     if (type === "FenceLevelStarted") this.#boots.set(id, this.#poweredBoot(id));
-    if (type === "FenceProven") this.#proven(id, event.by);
+    if (event.type === "FenceProven") this.#proven(id, event.by);
     if (type === "FenceClosed" && this.#pending.has(id)) this.#closedUnproven(id);
     // Other events of the entry may have changed what the guard counts.
-    if (type === "FenceHeld" && entry.every((other) => other.type !== "FenceClosed") && event.hold !== "quorum")
+    if (event.type === "FenceHeld" && entry.every((other) => other.type !== "FenceClosed") && event.hold !== "quorum")
       hold(holdsOf(rows, id).includes(event.hold), "a fence is held only by a guard", () => `${id}: ${event.evidence}`);
     if (type === "FenceRequested") this.#pending.add(id);
     if (type === "FenceProven" || type === "FenceCancelled" || type === "FenceClosed") this.#pending.delete(id);

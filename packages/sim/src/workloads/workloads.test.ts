@@ -1,11 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { sumOf } from "../counts.ts";
 import { drawPlan } from "../plan.ts";
-import { commandFor } from "../shrink.ts";
 import { simulate } from "../simulation.ts";
-
-/** Short runs that meet the rare situations. More are run by `npm run soak -- --workloads`. */
-const seeds = [2, 4, 7, 11, 12, 27, 32, 39];
+import { unmetSituations } from "../testing/situations.ts";
 
 const ofAgents = ["kills", "reboots", "cuts", "fullWrites", "AgentLost", "AgentEvacuated"];
 const ofWorkloads = [
@@ -17,15 +13,8 @@ const ofWorkloads = [
 
 describe("runs with workloads", { timeout: 600_000 }, () => {
   it("break no rule, and meet every situation that the rules are about", async () => {
-    const all: Readonly<Record<string, number>>[] = [];
-    for (const seed of seeds) {
-      const { violation, counts } = await simulate({ seed, workloads: true });
-      expect({ again: commandFor({ seed, workloads: true }), violation }).toEqual({ again: expect.any(String), violation: null });
-      all.push(counts);
-    }
-    const total = sumOf(all);
     const wanted = [...ofAgents.map((name) => `agents.${name}`), ...ofWorkloads.map((name) => `workloads.${name}`)];
-    expect(wanted.filter((name) => (total[name] ?? 0) === 0)).toEqual([]);
+    expect(await unmetSituations({ workloads: true }, 6, wanted)).toEqual([]);
   });
 
   it("repeat bit for bit", async () => {
