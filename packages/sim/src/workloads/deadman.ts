@@ -13,6 +13,8 @@ export class Deadman {
   leaseUntil = 0;
   /** It feeds the watchdog until its time is over, but kills nothing. */
   isStuck = false;
+  /** Tasks whose latest run was ended for lack of a lease. */
+  readonly ended = new Set<string>();
   readonly #scene: Scene;
   readonly #box: Box;
   readonly #programs: Programs;
@@ -36,6 +38,7 @@ export class Deadman {
     cluster.observe(() => hold(!couldAct, "a singleton ends with its lease", () => `${box.label} leaves it to the deadman`));
     if (!this.isStuck) {
       this.#scene.count("deadmanKills");
+      for (const { id } of this.#programs.singletons) this.ended.add(id);
       return this.#programs.killSingletons();
     }
     if (this.#watchdog === undefined) return;

@@ -4,6 +4,7 @@ import { bidTopic, windowMs, type Announcement, type BidAnswer } from "@aether/c
 import { answerOf } from "@aether/core/bid/score";
 import type { World } from "@aether/core/kernel/world";
 import { reservedIn } from "@aether/node/agent/bid/offer";
+import { Uncovered } from "@aether/node/agent/runtime/guard";
 import type { Task } from "@aether/node/agent/runtime/runtime";
 import { emptyView } from "@aether/node/agent/view";
 import type { TaskRecord, WorkPorts } from "@aether/node/agent/work/ports";
@@ -45,7 +46,8 @@ export class Machine {
     const [{ write }, { deadman, watchdog }] = [host, this];
     const runtime = this.programs.runtimeFor(host, (task) => {
       // The deadman's gate: the agent may have hung since it looked at its lease.
-      if (task.template.singleton && deadman.leaseUntil <= host.clock.now()) throw new Error("the lease has run out");
+      if (task.template.singleton && deadman.leaseUntil <= host.clock.now()) throw new Uncovered("the lease has run out");
+      deadman.ended.delete(task.id);
       beforeStart(task);
     });
     const ports: WorkPorts = {
@@ -67,6 +69,7 @@ export class Machine {
         release: async () => undefined,
         deleteVolume: (id) => write(() => this.volumes.delete(id)),
       },
+      deadman: { markEnded: ({ id }) => void deadman.ended.add(id), hasEnded: ({ id }) => deadman.ended.has(id) },
       runtimeOf: async () => runtime,
       checkHealth: ({ id }) => new Promise((pass) => this.programs.latest.get(id)?.hangs === false && pass()),
     };

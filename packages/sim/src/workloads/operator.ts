@@ -48,7 +48,9 @@ export function operate(scene: Scene, { ordersPerS, preemption, biddersMax }: Wo
     return scene.beforeEnd(15_000, () =>
       insist(cluster, DeclareWorkload.of("db", { spec: singletonOnEach(scene.plan.boxes, draw) })),
     );
-  insist(cluster, setQuota(), () => scene.beforeEnd(draw.between(0, cluster.plan.profile === "fences" ? 3_000 : 8_000), () => send(names.map(declare))));
+  insist(cluster, setQuota(), () =>
+    scene.beforeEnd(draw.between(0, cluster.plan.profile === "fences" ? 3_000 : 8_000), () => send(names.map(declare))),
+  );
   scene.repeat("workload orders", ordersPerS, () => send(draw.pick(orders)(draw.pick(names))));
   scene.repeat("giving up", cluster.plan.profile === "fences" ? 0.01 : 0.04, () =>
     send(

@@ -14,7 +14,7 @@ const ofWorkloads = [
 describe("runs with workloads", { timeout: 600_000 }, () => {
   it("break no rule, and meet every situation that the rules are about", async () => {
     const wanted = [...ofAgents.map((name) => `agents.${name}`), ...ofWorkloads.map((name) => `workloads.${name}`)];
-    expect(await unmetSituations({ workloads: true }, 6, wanted)).toEqual([]);
+    expect(await unmetSituations({ workloads: true, forMs: 70_000 }, 6, wanted)).toEqual([]);
   });
 
   it("repeat bit for bit", async () => {
