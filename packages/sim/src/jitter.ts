@@ -38,8 +38,8 @@ await runProgram(usage, parse, async ({ totalMs, from, stallMs, timeline }) => {
       return 1;
     }
     [total, doneMs] = [sumOf([total, falseFencesOf(report.counts)]), doneMs + report.plan.forMs];
-    const row = Object.entries({ hours: (doneMs / hourMs).toFixed(1), ...total });
-    say(row.map(([name, count]) => `${count}`.padStart(name.length)).join("  "));
+    const row = Object.entries<string | number>({ hours: (doneMs / hourMs).toFixed(1), ...total });
+    say(row.map(([name, count]) => String(count).padStart(name.length)).join("  "));
   }
   return total["switched off"] === 0 ? 0 : 1;
 });
