@@ -1,10 +1,12 @@
 /** `aether agent leave`: the daemon tells the cluster, because it also ends the node's work. One that is stopped is started for that. */
 import { existsSync } from "node:fs";
 import { rmdir } from "node:fs/promises";
+import { takesRoomOn } from "@aether/core/volume/order";
 import { askAgent } from "@aether/node/agent/control";
 import { AgentFault } from "@aether/node/agent/host";
 import type { AgentIdentity } from "@aether/node/agent/ports";
 import { endWork } from "@aether/node/agent/resources/end-work";
+import { volumesOf } from "@aether/node/agent/work/view";
 import { exit, Failure } from "../shell/failure.ts";
 import { untilInterrupted } from "../shell/interrupt.ts";
 import { follow } from "../shell/progress.ts";
@@ -28,6 +30,7 @@ export const run = boxCommand(async (box, call, shell) => {
   if (box.name !== undefined && told && box.name !== name) throw notJoined(box);
   if (!changed && (box.others.length > 0 || mayBelongToRoot())) throw notJoined(box);
   if (identity !== null && identity.ended === undefined) {
+    if (!force) await refuseWithVolumes(box, identity.name);
     const withinMs = call.duration("timeout") ?? (force ? 5_000 : 30_000);
     await untilInterrupted(shell, () => tellCluster(box, identity, withinMs, shell)).catch(tolerate);
   }
@@ -46,6 +49,15 @@ export const run = boxCommand(async (box, call, shell) => {
   if (!told) shell.err(`hint: an operator removes the node: aether node shutdown ${name ?? "NODE"} --force --reason gone\n`);
   return exit.done;
 });
+
+async function refuseWithVolumes(box: Box, node: string): Promise<void> {
+  const view = await box.folder.readView().catch(() => null);
+  const [id] =
+    [...(view === null ? [] : volumesOf(view))].find(([, order]) => order.wanted === "kept" && takesRoomOn(order, node)) ?? [];
+  if (id === undefined) return;
+  const hint = `see aether volume list; to leave anyway, which keeps the files on this box: ${box.spell("aether agent leave --force")}`;
+  throw new Failure(exit.rejected, `the cluster would lose the data that ${node} has of volume ${id}`, hint);
+}
 
 async function tellCluster(box: Box, identity: AgentIdentity, withinMs: number, shell: Shell): Promise<void> {
   const progress = follow(shell);

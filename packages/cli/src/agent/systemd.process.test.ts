@@ -66,7 +66,7 @@ printf %s ${quoted(file)} >/root/w.toml; aether run /root/w.toml`);
       expect(await on("aether logs w; aether exec w -- id -un")).toBe("nobody\nhidden\nnobody\n");
       expect(await processes()).toBe(before);
       expect(await on("cat /proc/$(systemctl show -P MainPID aether-agent)/cmdline")).toContain("/aetherd-agent.js");
-      await on("aether agent leave");
+      await on("aether agent leave --force --timeout 30s");
       expect(await processes()).toBe("");
       expect(await on("find /run /sys/fs/cgroup/system.slice -maxdepth 1 -name 'aether-*'")).toBe("");
     });

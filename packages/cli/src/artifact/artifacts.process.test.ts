@@ -19,6 +19,7 @@ import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
 import { apiPaths } from "@aether/core/api/client-paths";
 import { specOf } from "@aether/core/workload-spec/testing/specs";
 import { memberSource, type MemberAccess } from "@aether/node/agent/artifact-cache";
+import { deriveCa } from "@aether/node/identity/cluster-ca";
 import { mountSmallDisk, whyNoSmallDisk } from "@aether/node/testing/small-disk";
 import { serveGit, type GitServer } from "@aether/store/git/testing/git-server";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
@@ -199,6 +200,23 @@ it("members that have lost all copies fetch one from the remote", async () => {
   for (const node of ["n1", "n2", "n3"]) rmSync(jar.on(node));
   await aether("artifact show my-service");
   await expect.poll(() => jar.isAt(jar.on("n2")), patiently).toBe(true);
+});
+
+it("neither an agent nor a certificate from before a recovery can write", async () => {
+  const own = await context();
+  const ca = await deriveCa(readFileSync(join(operator.clusterFolder, "secret"), "utf8").trim(), own.cluster.name);
+  const write = async (clusterId: string, role: "member" | "operator" | "agent", route: "hold" | "upload") => {
+    const issued = await ca.issue({ clusterId, role, name: "n2", hosts: [], days: 1 });
+    const pathOf = (part: keyof typeof issued): string => makeFile(part, Buffer.from(issued[part])).path;
+    const { api } = await connectContext({ ...own, certificate: pathOf("certificate"), key: pathOf("key") });
+    return api.call("POST", apiPaths.artifacts[route](jar.digest), { body: { bytes: 2.5 * mib } }).finally(() => api.close());
+  };
+  const earlier = "0".repeat(32);
+  await write(own.cluster.id, "member", "hold");
+  await expect(write(earlier, "member", "hold")).rejects.toThrow(/certificate/);
+  await expect(write(earlier, "operator", "upload")).rejects.toThrow(/certificate/);
+  for (const route of ["hold", "upload"] as const)
+    await expect(write(own.cluster.id, "agent", route)).rejects.toThrow(/agent|certificate/);
 });
 
 it("an upload goes on when its member dies", async () => {

@@ -57,7 +57,9 @@ describe("the workloads of a local cluster", { timeout: 200_000 }, () => {
 
   it("end when their node is revoked", async () => {
     const { remains } = taskOn("a1");
-    await aether("node", "revoke", "a1");
+    expect((await operator.run("node", "revoke", "a1")).stderr).toContain("takes the data of idle.a1.data out of the cluster");
+    expect((await operator.run("agent", "leave", "--data-dir", dataDir("a1"))).stderr).toContain("has of volume idle.a1.data");
+    await aether("node", "revoke", "a1", "--yes");
     await expect.poll(remains, patiently).toEqual([]);
   });
 

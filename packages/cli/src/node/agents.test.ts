@@ -148,8 +148,12 @@ it("a watch reads only the node that changed, and everything after an outage", a
   expect(notes).toEqual(["no member answers; still trying", "the cluster answers again"]);
 });
 
+async function* noVolumes() {
+  yield Buffer.from('{"index":1,"volumes":[]}');
+}
+
 it("a revocation asks on a terminal, and goes on without one", async () => {
-  const api = { call: async () => ({ agent: { managed: false, revoked: false } }) } as unknown as Api;
+  const api = { call: async () => ({ agent: { managed: false, revoked: false } }), bytes: noVolumes } as unknown as Api;
   const revoke = (inIsTerminal: boolean, typed: string, yes = false) =>
     confirmRevocation(api, { inIsTerminal, ask: async () => typed } as unknown as Shell, "db", yes);
   await expect(revoke(true, "")).rejects.toThrow("not confirmed");
@@ -165,7 +169,7 @@ it("the log of a revoked agent is refused with that reason", async () => {
 it("a revocation needs --yes only while the cluster manages the agent's machine", async () => {
   const revoke = (instances: readonly object[]) =>
     confirmRevocation(
-      { call: async () => ({ agent: { managed: true }, instances }) } as unknown as Api,
+      { call: async () => ({ agent: { managed: true }, instances }), bytes: noVolumes } as unknown as Api,
       {} as Shell,
       "a1",
       false,

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/api/client-paths";
 import { mayLive } from "@aether/core/instance/transitions";
 import type { Api, InstancesAnswer, NodeAnswer, Written } from "../context/api.ts";
+import { allItems } from "../context/list-items.ts";
 import { membersBehind } from "../members/behind.ts";
 import { nodeNamed } from "../members/node-name.ts";
 import type { Run } from "../shell/command.ts";
@@ -9,6 +10,7 @@ import { confirmByName } from "../shell/confirm.ts";
 import { exit } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
+import { volumesRoute } from "../placement/volumes.ts";
 import { withAgents } from "./with-agents.ts";
 
 /** `aether node revoke NODE`: done when the entry is committed; says which members were not seen to apply it. */
@@ -26,12 +28,18 @@ export const run: Run = (call, shell) =>
     return exit.done;
   });
 
-/** Without a terminal only the loss of a cloud machine needs --yes. */
+/** Without a terminal only the loss of a cloud machine or a volume needs --yes. */
 export async function confirmRevocation(api: Api, shell: Shell, name: string, yes: boolean): Promise<void> {
   const { agent } = await api.call<NodeAnswer>("GET", apiPaths.nodes.get(name));
   if (agent == null || agent.revoked) return;
+  const { items } = await allItems(api, volumesRoute, {});
+  const held = items.filter(
+    ({ node, replication, driver, deleting }) => [node, replication?.node].includes(name) && driver !== "shared" && !deleting,
+  );
+  const data = held[0] === undefined ? "" : `the data of ${held[0].id}${held.length > 1 ? ` and ${held.length - 1} more` : ""}`;
   if (agent.managed && (await hasMachine(api, name)))
-    await confirmByName(shell, `revoking ${name} deletes its cloud machine and disk`, name, yes);
+    await confirmByName(shell, `revoking ${name} deletes its cloud machine and disk${data && `, with ${data}`}`, name, yes);
+  else if (data !== "") await confirmByName(shell, `revoking ${name} takes ${data} out of the cluster`, name, yes);
   else if (shell.inIsTerminal)
     await confirmByName(shell, `revoking ${name} cannot be undone: its box needs a new token`, name, yes);
 }

@@ -44,7 +44,8 @@ export class Evacuation {
     const goneFirst = [...this.#open.keys()].toSorted((a, b) => Number(here.has(a.placement)) - Number(here.has(b.placement)));
     for (const [name, instances] of [...Map.groupBy(goneFirst, ({ workload }) => workload)].slice(0, detailedMax)) {
       const workload = await orNull(readWorkload(this.#api, name));
-      for (const { id, node } of workload?.volumes ?? []) if (node === this.#node) this.volumes.add(id);
+      for (const { id, node, driver } of workload?.volumes ?? [])
+        if (node === this.#node && driver !== "shared") this.volumes.add(id);
       for (const instance of instances) {
         const move = workload === null ? resting("cannot be read") : moveOf(instance, workload);
         if (move.text !== this.#open.get(instance)?.text) this.#tell(`${instance.name} ${move.text}`);

@@ -1,26 +1,22 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { Written } from "../context/api.ts";
-import { allItems } from "../context/list-items.ts";
 import type { Run } from "../shell/command.ts";
 import { confirmByName } from "../shell/confirm.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import { waitFor } from "../shell/wait.ts";
 import { withWorkloads } from "../workload/with-workloads.ts";
-import { volumesRoute } from "./list.ts";
+import { readVolume, requireVolume } from "../placement/volumes.ts";
 
 /** `aether volume remove ID`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const id = call.arg("volume");
-    const read = async () => (await allItems(api, volumesRoute, { prefix: id, limit: 1 })).items.find((each) => each.id === id);
-    const volume = await read();
-    if (volume === undefined)
-      throw new Failure(exit.notFound, `there is no volume ${JSON.stringify(id)}`, "see: aether volume list");
-    const { node, inUse } = volume;
+    const { node, inUse, replication } = await requireVolume(api, id);
     if (inUse) throw new Failure(exit.rejected, `volume ${id} is in use`, `first: aether workload stop ${id.split(".")[0]}`);
-    await confirmByName(shell, `this deletes the data of ${id} on ${node} for good`, id, call.switched("yes"));
+    const replica = replication?.node == null ? "" : `, and its replica on ${replication.node},`;
+    await confirmByName(shell, `this deletes the data of ${id} on ${node}${replica} for good`, id, call.switched("yes"));
     const { index } = await api.call<Written>("DELETE", apiPaths.workloads.deleteVolume(id), { idempotencyKey: randomUUID() });
     const deleted = !call.switched("detach");
     const waiting = {
@@ -31,7 +27,7 @@ export const run: Run = (call, shell) =>
     };
     if (deleted)
       await waitFor(waiting, async () =>
-        (await read())?.deleting === true ? { waiting: `${node} has not confirmed it` } : { ready: null },
+        (await readVolume(api, id))?.deleting === true ? { waiting: `${node} has not confirmed it` } : { ready: null },
       );
     printResult(call, shell, { id, node, index, deleted }, `volume ${id} is ${deleted ? "deleted" : "being deleted"}`);
     return exit.done;

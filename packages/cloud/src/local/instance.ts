@@ -1,6 +1,6 @@
 /** One local instance: its process and its folder. The caller holds the instance's lock. */
 import { spawn, type ChildProcess } from "node:child_process";
-import { open, rename, rm, stat } from "node:fs/promises";
+import { mkdir, open, rename, rm, stat } from "node:fs/promises";
 import { isAbsolute, join, relative } from "node:path";
 import { millis } from "effect/Duration";
 import type { Instance, InstanceState, PowerAction } from "../provider.ts";
@@ -150,6 +150,8 @@ async function spawnDaemon(options: InstanceOptions, record: InstanceRecord): Pr
   try {
     const { node, nodeOptions, entry } = options.daemon;
     const { agentsJoin } = options;
+    const shared = join(options.nodesDir, "..", "shared");
+    if (agentsJoin !== undefined) await mkdir(join(shared, "aether-volumes"), { recursive: true, mode: 0o700 });
     const child = spawn(
       node,
       [...nodeOptions, entry, ...(agentsJoin === undefined ? [] : ["agent"]), ...flagOf(options, record)],
@@ -167,6 +169,7 @@ async function spawnDaemon(options: InstanceOptions, record: InstanceRecord): Pr
             AETHER_TOKEN_FILE: configOf(options, record.name),
             AETHER_NODE_NAME: record.name,
             [memberRegistryVariable]: options.memberRegistryDir,
+            AETHER_SHARED: shared,
           }),
         },
       },

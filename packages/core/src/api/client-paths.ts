@@ -117,6 +117,7 @@ export const apiPaths = {
     onNode: (name: string) => `/v1/nodes/${encode(name)}/instances`,
     move: (id: string) => `/v1/placements/${encode(id)}/move`,
     volumes: "/v1/volumes",
+    promoteVolume: (id: string) => `/v1/volumes/${encode(id)}/promote`,
     deleteVolume: (id: string) => `/v1/volumes/${encode(id)}`,
   },
   pools: {

@@ -2,8 +2,15 @@
 import { reject, type Rejection } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
 
-export const volumesOn = (world: World, node: string): readonly string[] =>
-  world.count("volume") === 0 ? [] : world.by("volume", "kept", node).map(({ id }) => id);
+/** Its own, and its replicas of those whose primary is silent. */
+export function volumesOn(world: World, node: string): readonly string[] {
+  if (world.count("volume") === 0) return [];
+  const orphans = world.by("volume", "copied", node).filter(({ row }) => {
+    const primary = world.get("agent", (row as { node: string }).node)?.row as { contact: string; left: boolean } | undefined;
+    return primary?.contact !== "reachable" || primary.left;
+  });
+  return [...world.by("volume", "kept", node), ...orphans].map(({ id }) => id);
+}
 
 /** Whether it has an instance that must not start elsewhere while it may still run here. */
 export const hasSingleton = (world: World, node: string): boolean => world.countBy("placement", "exclusive", node) > 0;

@@ -31,6 +31,7 @@ export const boxKey = (node: string, incarnation: number): string => `${node}/${
 
 type PlacementIndex =
   | "workload"
+  | "instance"
   | "view"
   | "node"
   | "exclusive"
@@ -45,6 +46,7 @@ export const placements: Table<PlacementRow, PlacementIndex> = {
   name: "placement",
   indexes: {
     workload: (row) => [row.workload],
+    instance: (row) => (row.exclusive === true ? [`${row.workload}.${row.slot}`] : []),
     view: (row) => [row.node],
     node: (row) => (row.ended === null ? [row.node] : []),
     preempted: (row) => (row.ended === null && row.stop === "preempted" ? [row.node] : []),

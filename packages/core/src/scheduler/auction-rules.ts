@@ -37,7 +37,7 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
     if (batch.isFull && batch.n > firstAuction) return "cut";
     if (batch.isFull && counted.size > 0) break;
     // Vacancies that are alike fail alike.
-    const likeness = [vacancy.node, vacancy.replaces?.row.node, ...vacancy.avoid].join();
+    const likeness = [vacancy.node, vacancy.replaces?.row.node, ...vacancy.avoid, ...vacancy.needs].join();
     const failure = hopeless.has(likeness) ? null : auction.place(vacancy);
     if (failure === null) continue;
     const preemption = auction.preempt(vacancy, failure, !lot.patient || !failure.others.some(isUnheard));

@@ -11,9 +11,9 @@ import { placementId, type Placement } from "../placement/state.ts";
 import type { Pool } from "../pool/events.ts";
 import { rulesOf } from "../pool/state.ts";
 import { tenants } from "../tenant/state.ts";
-import { VolumeBound } from "../volume/events.ts";
+import { VolumeBound, VolumeMoved } from "../volume/events.ts";
 import { volumeId } from "../volume/order.ts";
-import { volumes } from "../volume/state.ts";
+import { volumes, volumesOf } from "../volume/state.ts";
 import { needsOf, portKey } from "../workload-spec/needs.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
 import type { Batch } from "./batch.ts";
@@ -42,6 +42,7 @@ export class WorkloadAuction {
   readonly #spread: Spread;
   readonly #order: (a: Bid, b: Bid) => number;
   readonly #field: Field;
+  readonly #selection: Selection;
 
   constructor(batch: Batch, workload: Workload, instances: readonly Instance[], selection: Selection) {
     const { spec } = workload.row;
@@ -55,6 +56,7 @@ export class WorkloadAuction {
       spec.spread?.by,
       instances.flatMap(({ active }) => active[0] ?? []),
     );
+    this.#selection = selection;
     this.#order = bidOrder(workload.id);
     const likeness = JSON.stringify([spec.constraints, this.#needs]);
     this.#field = batch.sharedField(selection, likeness, () => this.#fieldOf(selection, this.#needs));
@@ -62,11 +64,12 @@ export class WorkloadAuction {
 
   /** Null when it is placed. */
   place(vacancy: Vacancy): Failure | null {
-    const demand = this.#demandOf(vacancy);
-    const excess = this.#quotaExcess(vacancy, demand);
+    const [demand, charge] = [this.#demandOf(vacancy, "node"), this.#demandOf(vacancy, "tenant")];
+    const excess = this.#quotaExcess(vacancy, charge);
     if (excess !== null) return { asked: 0, bidders: [], others: [{ ...excess, nodes: 0 }] };
     const { node, needs, replaces } = vacancy;
-    const field = node === undefined ? this.#field : this.#fieldOf({ nodes: [node], others: [] }, [...this.#needs, ...needs]);
+    const selection = node === undefined ? this.#selection : { nodes: [node], others: [] };
+    const field = node === undefined && needs.length === 0 ? this.#field : this.#fieldOf(selection, [...this.#needs, ...needs]);
     this.#spread.add(replaces?.row.node, -1);
     const { bids, short, others } = this.#score(field, vacancy, demand);
     const winner = field.bidders.find(({ name }) => name === bids[0]?.[0]);
@@ -76,7 +79,7 @@ export class WorkloadAuction {
     const record = this.#record(field.asked, others);
     this.#batch.add(AuctionWon.of(this.#workload.id, { ...record, placement, bids }));
     this.#award(placement, record.n, vacancy, winner);
-    this.#reserve(winner.name, demand);
+    this.#reserve(winner.name, demand, charge);
     return null;
   }
 
@@ -84,7 +87,7 @@ export class WorkloadAuction {
   preempt(vacancy: Vacancy, { bidders }: Failure, mayEvict: boolean): Reason | null {
     if (!this.#rules.preemption) return null;
     const { world, stopped } = this.#batch;
-    const reservation = this.#demandOf(vacancy);
+    const reservation = this.#demandOf(vacancy, "node");
     for (const { account } of bidders) this.#batch.effort += account.instances;
     const eviction = cheapestEviction(world, bidders, {
       reservation,
@@ -153,8 +156,10 @@ export class WorkloadAuction {
     return named.filter(({ id }) => this.#batch.world.get(volumes, id) === undefined);
   }
 
-  #demandOf(vacancy: Vacancy): Reservation {
-    return this.#newVolumes(vacancy).reduce((sum, { sizeBytes }) => plus(sum, { diskBytes: sizeBytes }), this.#reservation);
+  #demandOf(vacancy: Vacancy, of: "node" | "tenant"): Reservation {
+    return this.#newVolumes(vacancy)
+      .filter(({ driver }) => of === "tenant" || driver !== "shared")
+      .reduce((sum, { sizeBytes }) => plus(sum, { diskBytes: sizeBytes }), this.#reservation);
   }
 
   /** The placement that the winning entry orders to stop. */
@@ -186,6 +191,8 @@ export class WorkloadAuction {
     const generation = currentGeneration(this.#batch.world)?.generation ?? 1;
     const lost = this.#lostOf(vacancy);
     if (lost !== undefined) this.#batch.stop(lost, { reason: "replaced" });
+    for (const volume of volumesOf(this.#batch.world, this.#workload.id, vacancy.slot, this.#spec.template.volumes))
+      if (volume.row.driver === "shared" && volume.row.node !== node) this.#batch.add(VolumeMoved.of(volume.id, { node }));
     for (const volume of this.#newVolumes(vacancy))
       this.#batch.add(
         VolumeBound.of(volume.id, { node, driver: volume.driver, sizeBytes: volume.sizeBytes, tenant: tenant ?? null }),
@@ -213,10 +220,10 @@ export class WorkloadAuction {
     );
   }
 
-  #reserve(node: string, demand: Reservation): void {
+  #reserve(node: string, demand: Reservation, charge = demand): void {
     const { ledger } = this.#batch;
     ledger.charge("node", node, demand);
-    if (this.#spec.tenant !== undefined) ledger.charge("tenant", this.#spec.tenant, demand);
+    if (this.#spec.tenant !== undefined) ledger.charge("tenant", this.#spec.tenant, charge);
     for (const port of this.#ports) ledger.takePort(node, port);
   }
 }

@@ -18,7 +18,8 @@ import { auctionRules } from "./auction-rules.ts";
 import { poolRoutes } from "./pool-routes.ts";
 import { workloadRoutes } from "./routes.ts";
 import { tenantRoutes } from "./tenant-routes.ts";
-import { volumeRules, workloadRules } from "./workload-rules.ts";
+import { volumeRules } from "./volume-rules.ts";
+import { workloadRules } from "./workload-rules.ts";
 
 export const workload = defineNoun({
   ...workloads,

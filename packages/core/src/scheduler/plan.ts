@@ -6,6 +6,7 @@ import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { PlacementRestartOrdered, PlacementRetired, PlacementStopOrdered, type StopReason } from "../placement/events.ts";
 import type { Placement } from "../placement/state.ts";
+import { volumesOf } from "../volume/state.ts";
 import { wantsInstances } from "../workload/state.ts";
 import { cleanUp } from "./clean-up.ts";
 import { candidateOf, mismatch, presenceOf } from "./eligibility.ts";
@@ -66,6 +67,7 @@ class Planner {
   readonly #world: World;
   readonly #workload: Workload;
   readonly #now: number;
+  readonly #down: readonly Instance[];
   /** How many more ready instances may go down, and how many more may get a second placement. */
   #budget: number;
   #surge: number;
@@ -73,7 +75,8 @@ class Planner {
   constructor(world: World, workload: Workload, instances: readonly Instance[], now: number) {
     [this.#world, this.#workload, this.#now] = [world, workload, now];
     const { type, maxUnavailable } = workload.row.spec;
-    this.#budget = type === "job" ? Infinity : maxUnavailable - instances.filter((each) => this.#isDown(each)).length;
+    this.#down = type === "job" ? [] : instances.filter((each) => this.#isDown(each));
+    this.#budget = type === "job" ? Infinity : maxUnavailable - this.#down.length;
     const unproven = this.#unprovenUntil(instances);
     this.#budget -= unproven.length;
     this.againAt = unproven.length === 0 ? undefined : Math.min(...unproven);
@@ -98,7 +101,7 @@ class Planner {
     } else if (spec.type === "service" && this.#mustLeave(current)) {
       if (older.length === 0 && mayOverlap(this.#world, current)) {
         if (this.#surge-- > 0) this.#open(instance);
-      } else if (this.#mayTakeDown(current)) this.#stop(current, "moved");
+      } else if (this.#goesDownWithNode(current) || this.#mayTakeDown(current)) this.#stop(current, "moved");
     }
   }
 
@@ -117,6 +120,18 @@ class Planner {
     if (spec.template.health !== undefined || current.every(({ row }) => row.revision === revision)) return [];
     const started = current.filter((each) => each.row.revision === revision && isReady(this.#world, each));
     return started.map(({ row }) => row.since + provenMs).filter((until) => until > this.#now);
+  }
+
+  /** Instances that wait for their volumes on a draining node come back only after the drain, so they must not hold it up. */
+  #goesDownWithNode({ row: { node } }: Placement): boolean {
+    if (this.#down.length === 0 || candidateOf(this.#world, node)?.unavailable !== "duty") return false;
+    const {
+      id,
+      row: { spec },
+    } = this.#workload;
+    return this.#down.every(({ slot }) =>
+      volumesOf(this.#world, id, slot, spec.template.volumes).some(({ row }) => row.driver !== "shared" && row.node === node),
+    );
   }
 
   #mayTakeDown(placement: Placement): boolean {

@@ -6,7 +6,7 @@ import { readers, route, routeGroup } from "../kernel/route.ts";
 import { sees } from "../kernel/tenancy.ts";
 import { MovePlacement } from "../placement/commands.ts";
 import { placements } from "../placement/state.ts";
-import { DeleteVolume } from "../volume/commands.ts";
+import { DeleteVolume, PromoteVolume } from "../volume/commands.ts";
 import { volumes } from "../volume/state.ts";
 import { Resources, WorkloadSpec } from "../workload-spec/spec.ts";
 import * as commands from "../workload/commands.ts";
@@ -14,9 +14,10 @@ import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { accountOf } from "./ledger.ts";
 import { InstanceShown, VolumeShown, WorkloadShown, WorkloadSummary } from "./shapes.ts";
+import { showVolume } from "./show-volume.ts";
 import { showInstance, showWorkload, summaryOf } from "./show.ts";
 import { visibleWorkload } from "./visibility.ts";
-import { noWorkload, userOfVolume } from "./workload-rules.ts";
+import { noWorkload } from "./workload-rules.ts";
 
 export const WorkloadsAnswer = named(
   "Workloads",
@@ -141,21 +142,21 @@ export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.",
     list: {
       name: "volumes",
       tables: [volumes],
-      show: (rows, id, { caller }, world): VolumeShown | undefined => {
-        const row = rows.get(volumes, id)?.row;
-        if (row === undefined || !sees(caller, row.tenant)) return undefined;
-        const { node, driver, sizeBytes, tenant, wanted } = row;
-        return {
-          id,
-          node,
-          driver,
-          sizeBytes,
-          tenant,
-          deleting: wanted === "deleted",
-          inUse: userOfVolume(world, id, node) !== undefined,
-        };
+      show: (rows, id, { caller, now }, world): VolumeShown | undefined => {
+        const volume = rows.get(volumes, id);
+        return volume !== undefined && sees(caller, volume.row.tenant) ? showVolume(world, volume, now) : undefined;
       },
     },
+  }),
+  promoteVolume: route({
+    ...write,
+    path: "/v1/volumes/{id}/promote",
+    tenants: "own",
+    summary: "Make a volume's replica its primary",
+    description: "Refused unless the primary is fenced, and at most `maxLossMs` of writes are lost.",
+    params: { id: Schema.String },
+    payload: Schema.Struct({ maxLossMs: Count }),
+    command: (_world, request) => PromoteVolume.unparsed(request.params.id, request.payload),
   }),
   deleteVolume: route({
     ...write,

@@ -109,5 +109,28 @@ export type WorkloadShown = typeof WorkloadShown.Type;
 export const Usage = named("Usage", Schema.Struct({ cpuMillis: Count, memoryBytes: Count, diskBytes: Count, instances: Count }));
 export type Usage = typeof Usage.Type;
 
-export const VolumeShown = named("Volume", Schema.Struct({ ...volume, tenant: TextOrNull, inUse: Schema.Boolean }));
+const ReplicationShown = Schema.Struct({
+  everyMs: Schema.NullOr(Count),
+  maxLossMs: Schema.NullOr(Count),
+  node: TextOrNull,
+  /** These three are null until the replica has a copy. */
+  asOf: Schema.NullOr(Count),
+  bytes: Schema.NullOr(Count),
+  lossMs: Schema.NullOr(Count),
+  fault: TextOrNull,
+  promotable: Schema.Boolean,
+  promoting: Schema.Boolean,
+});
+
+export const VolumeShown = named(
+  "Volume",
+  Schema.Struct({
+    ...volume,
+    tenant: TextOrNull,
+    inUse: Schema.Boolean,
+    replication: Schema.NullOr(ReplicationShown),
+    promoted: Schema.NullOr(Schema.Struct({ from: Text, at: Count, lossMs: Count })),
+    leftovers: Schema.Array(Schema.Struct({ node: Text, folders: Schema.NullOr(Schema.Array(Text)) })),
+  }),
+);
 export type VolumeShown = typeof VolumeShown.Type;

@@ -4,11 +4,12 @@ import type { Reason } from "../auction/reasons.ts";
 import { unprovenText } from "../fence/progress.ts";
 import type { World } from "../kernel/world.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
-import { volumesOf } from "../volume/state.ts";
-import type { Constraints } from "../workload-spec/spec.ts";
+import { volumesOf, type Volume } from "../volume/state.ts";
+import type { Constraints, WorkloadSpec } from "../workload-spec/spec.ts";
 import { candidateOf, ineligibility, presenceOf } from "./eligibility.ts";
 import { homeOf, isProvenFor } from "./home.ts";
 import { isExclusive, type Instance, type Workload } from "./instances.ts";
+import { answers, replicaAdvice } from "./replicas.ts";
 
 export interface Vacancy {
   readonly slot: string;
@@ -65,20 +66,13 @@ export function vacancyOf(
     };
 
   const data = volumesOf(world, id, slot, spec.template.volumes);
-  const node = spec.type === "daemon" ? slot : (data[0]?.row.node ?? homeOf(world, spec, placements));
+  const node =
+    spec.type === "daemon"
+      ? slot
+      : (data.find(({ row }) => row.driver !== "shared")?.row.node ?? homeOf(world, spec, placements));
   for (const volume of data) {
-    const candidate = candidateOf(world, volume.row.node);
-    const why = candidate === undefined ? "gone" : ineligibility(candidate, spec.constraints);
-    if (volume.row.wanted === "deleted")
-      return { reason: "volume", detail: `${volume.id} is being deleted on ${volume.row.node}` };
-    // A restore can bring back a spec from before the volume was made anew.
-    if (spec.template.volumes.some((asked) => volume.id === `${name}.${asked.name}` && asked.driver !== volume.row.driver))
-      return { reason: "volume", detail: `${volume.id} has the driver ${volume.row.driver}, and the spec names another` };
-    if (why !== null || volume.row.node !== node)
-      return {
-        reason: "volume",
-        detail: `${volume.id} is on ${volume.row.node}, which ${volumeNodeText[why ?? "apart"] ?? "does not match"}`,
-      };
+    const detail = volumeObstacle(world, volume, spec, node, now);
+    if (detail !== null) return { reason: "volume", detail };
   }
   const away = spec.template.stay === true && node !== undefined ? homeObstacle(world, name, node, spec.constraints) : null;
   if (away !== null) return away;
@@ -93,6 +87,28 @@ export function vacancyOf(
     replaces: active[0],
     refusals,
   };
+}
+
+function volumeObstacle(
+  world: World,
+  volume: Volume,
+  spec: WorkloadSpec,
+  pinned: string | undefined,
+  now: number,
+): string | null {
+  const { id } = volume;
+  const { node, wanted, driver, promotion, replica } = volume.row;
+  if (wanted === "deleted") return `${id} is being deleted on ${node}`;
+  // A restore can bring back a spec from before the volume was made anew.
+  if (spec.template.volumes.some((asked) => id.endsWith(`.${asked.name}`) && asked.driver !== driver))
+    return `${id} has the driver ${driver}, and the spec names another`;
+  if (driver === "shared") return null;
+  if (promotion !== null) return `the replica of ${id} is being promoted on ${replica?.node}`;
+  const candidate = candidateOf(world, node);
+  const why = candidate === undefined ? "gone" : ineligibility(candidate, spec.constraints);
+  if (why === null && node === pinned) return null;
+  const advice = answers(world, node) ? "" : replicaAdvice(world, volume, now);
+  return `${id} is on ${node}, which ${volumeNodeText[why ?? "apart"] ?? "does not match"}${advice}`;
 }
 
 const volumeNodeText: Readonly<Record<string, string>> = {

@@ -1,18 +1,15 @@
-/** The rules of workloads and volumes. They stand here because they read placements, which build on both. */
+/** The rules of workloads. They stand here because they read placements, which build on workloads. */
 import { artifacts, tagsFor } from "../artifact/state.ts";
 import { AuctionClosed } from "../auction/events.ts";
 import { auctions } from "../auction/state.ts";
 import { reject, type Command, type Decide, type Decision, type Rejection } from "../kernel/command.ts";
 import type { DomainEvent, Identity } from "../kernel/event.ts";
-import { sees, tenantOf } from "../kernel/tenancy.ts";
+import { tenantOf } from "../kernel/tenancy.ts";
 import type { World } from "../kernel/world.ts";
 import { actorRefusal } from "../operator/decide.ts";
 import { PlacementRetired } from "../placement/events.ts";
-import { placements, workloadOf, type Placement } from "../placement/state.ts";
 import { specRefusal } from "../tenant/policy.ts";
 import { noTenant, tenants } from "../tenant/state.ts";
-import { DeleteVolume, ReportVolume } from "../volume/commands.ts";
-import { VolumeDeleted, VolumeDeletionOrdered } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
 import { artifactsOf } from "../workload-spec/artifacts.ts";
 import { specFaults } from "../workload-spec/rules.ts";
@@ -93,27 +90,6 @@ export const workloadRules = [
     return workload === undefined ? nothing : { events: planOf(world, workload, at).events.slice(0, stepsMax) };
   }),
 ];
-
-export const volumeRules = [
-  DeleteVolume.decidedBy((world, { id }, { actor }) => {
-    const [row, workload] = [world.get(volumes, id)?.row, workloadOf(id)];
-    if (row === undefined || !sees(actor, row.tenant))
-      return reject("not_found", `there is no volume ${id}`, "see: aether volume list");
-    const user = userOfVolume(world, id, row.node);
-    if (user !== undefined)
-      return reject("conflict", `${user.id} may be using volume ${id}`, `stop it first: aether workload stop ${workload}`);
-    return row.wanted === "deleted" ? nothing : { events: [VolumeDeletionOrdered.of(id, {})] };
-  }),
-  ReportVolume.decidedBy((world, { id, state }, { actor }) => {
-    const row = world.get(volumes, id)?.row;
-    return row?.node === actor.name && row.wanted === "deleted" && row.index === state.deleted
-      ? { events: [VolumeDeleted.of(id, {})] }
-      : nothing;
-  }),
-];
-
-export const userOfVolume = (world: World, id: string, node: string): Placement | undefined =>
-  world.by(placements, "node", node).find(({ row }) => id.startsWith(`${row.workload}.${row.slot}.`));
 
 /** What holds only for a tenant's people. */
 function tenantRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {

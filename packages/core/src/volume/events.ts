@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
-import { NodeName } from "../kernel/fields.ts";
+import { Index, listOf, NodeName, text, Timestamp } from "../kernel/fields.ts";
 import { Bytes, Name, VolumeDriver } from "../workload-spec/spec.ts";
 
 const first = { v: 1, level: 3 } as const;
@@ -16,5 +16,54 @@ export const VolumeDeleted = defineEvent({ ...first, type: "VolumeDeleted", fiel
 /** The row goes and no data is touched: it was never used, or was to be deleted and its node is gone. */
 export const VolumeReleased = defineEvent({ ...first, type: "VolumeReleased", fields: {} });
 
-export const volumeEvents = [VolumeBound, VolumeUsed, VolumeDeletionOrdered, VolumeDeleted, VolumeReleased];
+/** `source`: the incarnation of the primary's agent. */
+export const Copy = Schema.Struct({ asOf: Timestamp, bytes: Index, source: Index });
+export type Copy = typeof Copy.Type;
+export const Fault = text(500);
+export const Folders = listOf(text(4_096), 8);
+
+/** Only a shared volume does. */
+export const VolumeMoved = defineEvent({ ...first, type: "VolumeMoved", fields: { node: NodeName } });
+export const VolumeReplicaAssigned = defineEvent({
+  ...first,
+  type: "VolumeReplicaAssigned",
+  fields: { node: NodeName, incarnation: Index },
+});
+/** `unwanted`: no other replica follows. */
+export const VolumeReplicaDropped = defineEvent({ ...first, type: "VolumeReplicaDropped", fields: { unwanted: Schema.Boolean } });
+export const VolumeCopied = defineEvent({ ...first, type: "VolumeCopied", fields: Copy.fields });
+export const VolumeCopyFailed = defineEvent({ ...first, type: "VolumeCopyFailed", fields: { fault: Fault } });
+export const VolumePromotionOrdered = defineEvent({
+  ...first,
+  type: "VolumePromotionOrdered",
+  fields: { lossMs: Index, generation: Index },
+});
+export const VolumePromoted = defineEvent({ ...first, type: "VolumePromoted", fields: {} });
+export const VolumePromotionAbandoned = defineEvent({
+  ...first,
+  type: "VolumePromotionAbandoned",
+  fields: { fault: Schema.NullOr(Fault) },
+});
+export const VolumeLeftoversReported = defineEvent({
+  ...first,
+  type: "VolumeLeftoversReported",
+  fields: { node: NodeName, folders: Folders },
+});
+
+export const volumeEvents = [
+  VolumeBound,
+  VolumeUsed,
+  VolumeDeletionOrdered,
+  VolumeDeleted,
+  VolumeReleased,
+  VolumeMoved,
+  VolumeReplicaAssigned,
+  VolumeReplicaDropped,
+  VolumeCopied,
+  VolumeCopyFailed,
+  VolumePromotionOrdered,
+  VolumePromoted,
+  VolumePromotionAbandoned,
+  VolumeLeftoversReported,
+];
 export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

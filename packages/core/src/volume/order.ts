@@ -1,10 +1,38 @@
-/** A volume as its node's view has it, under "volume/ID". The node deletes data only on `deleted`, and then reports `{deleted: index}`. */
+import type { Epoch } from "../kernel/view.ts";
+
+/** A volume as a node's view has it, under "volume/ID". The node deletes data only on `deleted`, and then reports `{deleted: index}`. */
 export interface VolumeOrder {
   readonly wanted: "kept" | "deleted";
   /** Of the entry that gave the order. */
   readonly index: number;
-  readonly driver: "folder" | "zfs" | "lvm";
+  readonly driver: "folder" | "zfs" | "lvm" | "shared";
   readonly sizeBytes: number;
+  /** It has data, so no start may make it anew. */
+  readonly used?: boolean;
+  /** Of a volume that is or was replicated. Nodes that had a part before get it too. */
+  readonly holders?: Holders;
+}
+
+export interface Holders {
+  readonly primary: string;
+  readonly replica: string | null;
+  /** Earlier replicas may delete their copies. */
+  readonly superseded: boolean;
+  readonly promoting: boolean;
+  /** Of the promotion that made this node the primary. */
+  readonly promoted: Epoch | null;
+}
+
+/** The first frame of a stream between a primary and its replica. `index` is that of the volume's order. */
+export interface CopyOrder {
+  readonly t: "volume-send" | "volume-receive";
+  readonly volume: string;
+  readonly index: number;
+  readonly maxPauseMs: number;
 }
 
 export const volumeId = (workload: string, slot: string, name: string): string => `${workload}.${slot}.${name}`;
+
+/** Whether its size counts against this node's disk. */
+export const takesRoomOn = ({ driver, holders }: VolumeOrder, node: string): boolean =>
+  driver !== "shared" && (holders === undefined || holders.primary === node || holders.replica === node);

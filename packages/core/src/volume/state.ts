@@ -1,24 +1,67 @@
-/** A volume: data of one instance on one node. It outlives placements, and holds its size in the node's ledger. */
+/** A volume: data of one instance. It outlives placements, and holds its size in the ledger of each node that stores it. */
 import { foreignEvent, type EventContext } from "../kernel/event.ts";
+import type { Epoch } from "../kernel/view.ts";
 import type { Stored, Table, World } from "../kernel/world.ts";
-import type { Binding, VolumeEvent } from "./events.ts";
+import type { Binding, Copy, VolumeEvent } from "./events.ts";
 import { volumeId, type VolumeOrder } from "./order.ts";
 
 export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index"> {
   readonly used: boolean;
+  readonly replica: {
+    readonly node: string;
+    readonly incarnation: number;
+    readonly copy: Copy | null;
+    readonly unpackFault: string | null;
+  } | null;
+  /** Why the last copy failed, or why there is no replica. */
+  readonly fault: string | null;
+  /** The copies of earlier replicas are not needed. */
+  readonly superseded: boolean;
+  /** The one under way, and the last that was completed. */
+  readonly promotion: Promotion | null;
+  readonly promoted: Promotion | null;
+  /** `folders` is null until the node has learnt that it lost its part. */
+  readonly leftovers: readonly { readonly node: string; readonly folders: readonly string[] | null }[];
+}
+export type Volume = Stored<VolumeRow>;
+
+interface Promotion {
+  readonly epoch: Epoch;
+  readonly from: string;
+  readonly at: number;
+  readonly lossMs: number;
 }
 
-const disk = ({ sizeBytes }: VolumeRow) => ({ diskBytes: sizeBytes });
+const leftoversMax = 16;
 
-export const volumes: Table<VolumeRow, "workload" | "node" | "kept" | "tenant"> = {
+export const unreplicated = {
+  replica: null,
+  fault: null,
+  superseded: false,
+  promotion: null,
+  promoted: null,
+  leftovers: [],
+} as const;
+
+const holdersOf = ({ node, replica }: VolumeRow): readonly string[] => (replica === null ? [node] : [node, replica.node]);
+export const viewersOf = (row: VolumeRow): readonly string[] => [
+  ...new Set([...holdersOf(row), ...row.leftovers.map(({ node }) => node)]),
+];
+
+export const volumes: Table<VolumeRow, "workload" | "node" | "view" | "kept" | "copied" | "tenant"> = {
   name: "volume",
   indexes: {
     workload: (_row, id) => id.split(".", 1),
-    node: ({ node }) => [node],
-    kept: ({ node, wanted }) => (wanted === "kept" ? [node] : []),
+    node: holdersOf,
+    view: viewersOf,
+    kept: ({ node, wanted, driver }) => (wanted === "kept" && driver !== "shared" ? [node] : []),
+    copied: ({ wanted, replica }) => (wanted === "kept" && replica?.copy ? [replica.node] : []),
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
   },
-  sums: { node: disk, tenant: disk },
+  sums: {
+    node: ({ driver, sizeBytes }) => ({ diskBytes: driver === "shared" ? 0 : sizeBytes }),
+    tenant: (row) => ({ diskBytes: row.sizeBytes * holdersOf(row).length }),
+  },
 };
 
 /** Those of these names that the instance has. */
@@ -29,21 +72,71 @@ export const volumesOf = (
   named: readonly { readonly name: string }[],
 ): readonly Stored<VolumeRow>[] => named.flatMap(({ name }) => world.get(volumes, volumeId(workload, slot, name)) ?? []);
 
-export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, { index }: EventContext): VolumeRow | undefined {
+export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, { index, at }: EventContext): VolumeRow | undefined {
   if (event.type === "VolumeBound") {
     const { node, driver, sizeBytes, tenant } = event;
-    return { node, driver, sizeBytes, tenant, used: false, wanted: "kept", index };
+    return { node, driver, sizeBytes, tenant, used: false, wanted: "kept", index, ...unreplicated };
   }
   if (row === undefined) throw new Error(`${event.type} of volume ${event.id}, which does not exist`);
+  const { replica } = row;
   switch (event.type) {
     case "VolumeUsed":
       return { ...row, used: true };
     case "VolumeDeletionOrdered":
-      return { ...row, wanted: "deleted", index };
+      return { ...row, wanted: "deleted", index, promotion: null };
+    case "VolumeMoved":
+      return { ...row, node: event.node };
+    case "VolumeReplicaAssigned":
+      return {
+        ...row,
+        index,
+        fault: null,
+        replica: { node: event.node, incarnation: event.incarnation, copy: null, unpackFault: null },
+      };
+    case "VolumeReplicaDropped":
+      if (replica === null || row.wanted === "deleted") return { ...row, replica: null };
+      return {
+        ...row,
+        index,
+        replica: null,
+        fault: null,
+        superseded: event.unwanted,
+        leftovers: leftoversWith(row, replica.node, null),
+      };
+    case "VolumeCopied": {
+      const copy = { asOf: event.asOf, bytes: event.bytes, source: event.source };
+      return { ...row, fault: null, superseded: true, replica: replica && { ...replica, copy, unpackFault: null } };
+    }
+    case "VolumeCopyFailed":
+      return { ...row, fault: event.fault };
+    case "VolumePromotionOrdered":
+      return {
+        ...row,
+        index,
+        promotion: { epoch: { generation: event.generation, index }, from: row.node, at, lossMs: event.lossMs },
+      };
+    case "VolumePromoted":
+      return {
+        ...row,
+        ...unreplicated,
+        index,
+        node: replica?.node ?? row.node,
+        promoted: row.promotion,
+        leftovers: leftoversWith(row, row.node, null),
+      };
+    case "VolumePromotionAbandoned":
+      return { ...row, index, promotion: null, replica: replica && { ...replica, unpackFault: event.fault } };
+    case "VolumeLeftoversReported":
+      return { ...row, leftovers: leftoversWith(row, event.node, event.folders) };
     case "VolumeDeleted":
     case "VolumeReleased":
       return undefined;
     default:
       throw foreignEvent("volume", event);
   }
+}
+
+function leftoversWith({ leftovers }: VolumeRow, node: string, folders: readonly string[] | null): VolumeRow["leftovers"] {
+  const others = leftovers.filter((each) => each.node !== node);
+  return folders?.length === 0 ? others : [...others, { node, folders }].slice(-leftoversMax);
 }

@@ -113,13 +113,31 @@ export const sections = {
     },
   },
   volumes: {
-    doc: "Data that outlives restarts and updates. Each instance has its own, and stays on the node that holds it.",
+    doc: "Data that outlives restarts and updates. Each instance has its own. With a shared or replicated one it is a singleton.",
     entriesMax: 8,
     keys: {
       name: key(is.name, '"data"', null, "Another name is another volume."),
       path: key(is.path, '"data"', null, `${inside} A machine's volume at / is its root disk.`),
       size: key(is.size(1), '"1GiB"', null, "Reserved on the node."),
-      driver: key(is.oneOf(VolumeDriver), '"zfs"', '`"folder"`', "Where the node keeps it."),
+      driver: key(is.oneOf(VolumeDriver), '"zfs"', '`"folder"`', "Where it is kept. A `shared` one moves with its instance."),
+      replicate_every: key(
+        is.duration(1_000),
+        '"5m"',
+        "never; 5m with one of the next two keys",
+        "How often it is copied to a second node.",
+      ),
+      max_loss: key(
+        is.duration(0, 7 * 86_400_000),
+        '"10m"',
+        "an operator decides",
+        "After a fence, a replica that lacks no more is promoted.",
+      ),
+      max_pause: key(
+        is.duration(0, 600_000),
+        '"20s"',
+        "5s, if it is replicated",
+        "How long the instance may be frozen to complete a copy.",
+      ),
     },
   },
   mounts: {

@@ -1,4 +1,5 @@
 /** From a decoded file to the stored spec: this is where defaults are filled in. */
+import { isPortable } from "../workload-spec/lease.ts";
 import type { Template, WorkloadSpec } from "../workload-spec/spec.ts";
 import { machineKeys, type WorkloadFile } from "./schema.ts";
 
@@ -60,7 +61,9 @@ export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
 
 /** A required key is missing only from a file with errors, whose other keys are still checked. */
 function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Template {
-  const { restart = {}, stop = {}, singleton = false, stay = false, files = [], volumes = [], mounts = [] } = file;
+  const { restart = {}, stop = {}, stay = false, files = [], mounts = [] } = file;
+  const volumes = (file.volumes ?? []).map(volumeOf);
+  const singleton = file.singleton ?? volumes.some(isPortable);
   const kind = kindOf(file);
   const usual = defaults[kind];
   const ports = (file.ports ?? []).map(({ protocol = "http", name = protocol, host, to }) => ({
@@ -80,7 +83,7 @@ function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Templat
     ports,
     environment: file.environment ?? {},
     files: files.map(({ path = "", content = "", mode = 0o644 }) => ({ path, content, mode })),
-    volumes: volumes.map(({ name = "", path = "", size = 0, driver = "folder" }) => ({ name, path, sizeBytes: size, driver })),
+    volumes,
     mounts: mounts.map(({ source = "", path = "", read_only: readOnly = false }) => ({ source, path, readOnly })),
     ...(file.health && { health: healthOf(file.health, ports, usual.startMs) }),
     restart: {
@@ -126,3 +129,10 @@ const machineOf = (file: WorkloadFile, { kernel, initrd }: Pinned): NonNullable<
 /** Without the keys that are undefined. */
 const given = <T extends object>(fields: T) =>
   Object.fromEntries(Object.entries(fields).filter(([, field]) => field !== undefined)) as { [K in keyof T]?: NonNullable<T[K]> };
+
+function volumeOf(entry: NonNullable<WorkloadFile["volumes"]>[number]): Template["volumes"][number] {
+  const { name = "", path = "", size = 0, driver = "folder" } = entry;
+  const asked = given({ everyMs: entry.replicate_every, maxLossMs: entry.max_loss, maxPauseMs: entry.max_pause });
+  const replication = { everyMs: 300_000, maxPauseMs: 5_000, ...asked };
+  return { name, path, sizeBytes: size, driver, ...(Object.keys(asked).length > 0 && { replication }) };
+}

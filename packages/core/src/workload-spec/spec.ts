@@ -19,7 +19,14 @@ export const Digest = matching(/^sha256:[0-9a-f]{64}$/, "sha256: and 64 hex digi
 export const Kind = Schema.Literals(["process", "container", "vm"]);
 export const WorkloadType = Schema.Literals(["service", "daemon", "job"]);
 export const Bytes = between(0, 2 ** 50);
-export const VolumeDriver = Schema.Literals(["folder", "zfs", "lvm"]);
+export const VolumeDriver = Schema.Literals(["folder", "zfs", "lvm", "shared"]);
+/** Without `maxLossMs` only an operator promotes the replica. */
+export const Replication = Schema.Struct({
+  everyMs: between(1_000, 86_400_000),
+  maxLossMs: Schema.optionalKey(between(0, 7 * 86_400_000)),
+  maxPauseMs: between(0, 600_000),
+});
+export type Replication = typeof Replication.Type;
 
 export const User = matching(
   /^(?:[A-Za-z_][\w.-]{0,31}|\d{1,9})(?::(?:[A-Za-z_][\w.-]{0,31}|\d{1,9}))?$/,
@@ -92,8 +99,11 @@ export const Template = Schema.Struct({
   /** Values, the contents of files and `vm.userData` may hold `${secrets:…}`; `$${` is a plain `${` there. */
   environment: Schema.Record(Schema.String, text(32_768)),
   files: listOf(Schema.Struct({ path: Path, content: text(65_536), mode: between(0, 0o777) }), 64),
-  /** Each instance has its own, and stays on the node that holds them. A machine's volume at "/" is its root disk. */
-  volumes: listOf(Schema.Struct({ name: Name, path: Path, sizeBytes: Bytes, driver: VolumeDriver }), 8),
+  /** Each instance has its own. A machine's volume at "/" is its root disk. */
+  volumes: listOf(
+    Schema.Struct({ name: Name, path: Path, sizeBytes: Bytes, driver: VolumeDriver, replication: optional(Replication) }),
+    8,
+  ),
   /** Folders of the node, shown in a container or machine. */
   mounts: listOf(Schema.Struct({ source: Path, path: Path, readOnly: Schema.Boolean }), 8),
   health: optional(Health),

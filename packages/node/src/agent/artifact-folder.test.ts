@@ -1,8 +1,9 @@
 import { hash, randomBytes } from "node:crypto";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { open, type FileHandle } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { ArtifactFolder, digestOfFile, type ArtifactSource } from "./artifact-folder.ts";
 
 const mib = 2 ** 20;
@@ -59,4 +60,18 @@ it("collection spares what was used meanwhile, and keeps an interrupted upload f
   expect([await filesAfter(1_000), await filesAfter(999), await filesAfter(1), await filesAfter(86_400_000)]).toEqual([
     2, 2, 1, 0,
   ]);
+});
+
+it("an I/O error takes a file out of service, and it comes back when it can be read", async () => {
+  const { folder, source } = setUp();
+  await folder.download(digest, [source("n1", content)], signal);
+  const handle = await open(folder.fileOf(digest));
+  await handle.close();
+  const read = vi
+    .spyOn(Object.getPrototypeOf(handle) as FileHandle, "read")
+    .mockRejectedValue(Object.assign(new Error("i/o error"), { code: "EIO" }));
+  const during = [await folder.verify(digest, signal, 0), await folder.verify(digest, signal, 0), await folder.held()];
+  read.mockRestore();
+  expect(during).toEqual(["damaged", "missing", []]);
+  expect([await folder.verify(digest, signal), await folder.held()]).toEqual(["sound", [digest]]);
 });

@@ -51,11 +51,11 @@ export class ArtifactFolder {
     return done;
   }
 
-  /** Hashes the file, unless that was done within `ageMs` and it looks unchanged. A damaged one is deleted. */
+  /** Hashes the file, unless that was done within `ageMs` and it looks unchanged. A damaged one is deleted, an unreadable one set aside. */
   async verify(digest: string, signal: AbortSignal, ageMs = verifiedMs): Promise<"sound" | "missing" | "damaged"> {
     const file = this.fileOf(digest);
     const stamp = await stampOf(file).catch(orMissing);
-    if (stamp === undefined) return "missing";
+    if (stamp === undefined) return this.#readAgain(digest, signal);
     const last = this.#verified.get(digest);
     if (last?.stamp === stamp && this.#now() - last.at < ageMs) return "sound";
     return (await this.#keepIfSound(digest, file, signal)) ? "sound" : "damaged";
@@ -92,6 +92,7 @@ export class ArtifactFolder {
     await sync(part);
     await rename(part, this.fileOf(digest));
     await sync(this.path);
+    await rm(this.#asideOf(digest), { force: true });
     await sync(dirname(this.path));
   }
 
@@ -145,10 +146,19 @@ export class ArtifactFolder {
       if (codeOf(error) !== "EIO") throw error;
     });
     if (found === digest) this.#verified.set(digest, { stamp, at: this.#now() });
+    else if (found === undefined && file !== this.#partOf(digest)) await rename(file, this.#asideOf(digest));
     else await rm(file, { force: true });
     return found === digest;
   }
 
+  /** An I/O error may pass, and the file may be the only copy. */
+  async #readAgain(digest: string, signal: AbortSignal): Promise<"sound" | "missing"> {
+    if ((await this.#keepIfSound(digest, this.#asideOf(digest), signal).catch(orMissing)) !== true) return "missing";
+    await rename(this.#asideOf(digest), this.fileOf(digest));
+    return "sound";
+  }
+
+  #asideOf = (digest: string): string => `${this.fileOf(digest)}.unreadable`;
   #partOf = (digest: string): string => `${this.fileOf(digest)}.part`;
 
   async #list(): Promise<{ readonly digest: string; readonly isPart: boolean }[]> {

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Telemetry } from "@aether/core/agent/telemetry";
 import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/bid/protocol";
 import { answerOf } from "@aether/core/bid/score";
+import type { CopyOrder, VolumeOrder } from "@aether/core/volume/order";
 import { artifactsOf } from "@aether/core/workload-spec/artifacts";
 import type { ArtifactCache } from "./artifact-cache.ts";
 import { Meter } from "./bid/meter.ts";
@@ -12,6 +13,7 @@ import { conditionOf, reservedIn } from "./bid/offer.ts";
 import { Deadman } from "./deadman/deadman.ts";
 import type { AgentFolder } from "./folder.ts";
 import type { AgentPorts, Orders, Work } from "./ports.ts";
+import type { Replicator } from "./replication/replicator.ts";
 import { checkHealth } from "./resources/health-check.ts";
 import { Resources } from "./resources/resources.ts";
 import { SealedSecrets } from "./resources/sealed-secrets.ts";
@@ -20,11 +22,12 @@ import { TaskStore } from "./resources/task-store.ts";
 import { Runtimes } from "./runtime/list.ts";
 import type { ExecRequest, Execution } from "./runtime/runtime.ts";
 import { logName } from "./runtime/shim.ts";
+import type { StreamEnd } from "./streams/stream-end.ts";
 import { emptyView, ownView } from "./view.ts";
 import type { StoredWork, WorkPorts } from "./work/ports.ts";
 import { isLaunched, reasonOf } from "./work/record.ts";
 import { Supervisor } from "./work/supervisor.ts";
-import { assignmentsOf } from "./work/view.ts";
+import { assignmentsOf, volumesOf } from "./work/view.ts";
 
 export interface NodeWorkOptions extends Pick<AgentPorts, "boot" | "clock" | "log"> {
   readonly node: string;
@@ -57,6 +60,9 @@ export class NodeWork implements Work {
   readonly #deadman: Deadman;
   readonly #supervisor: Supervisor;
   #view = emptyView;
+  #volumes: ReadonlyMap<string, VolumeOrder> = new Map();
+  #replicator: Replicator | undefined;
+  #loading: Promise<void> | undefined;
   #change: NodeJS.Immediate | undefined;
   #isClosed = false;
 
@@ -87,6 +93,9 @@ export class NodeWork implements Work {
       store,
       runtimes,
       secrets: new SealedSecrets(readSecret, o.folder, o.key, o.log),
+      dataDir: o.folder.path,
+      view: () => this.#view,
+      copied: async (id) => this.#replicator?.idle(id),
       fetchArtifact: (digest, signal) => o.artifacts.fetch(digest, signal),
       lackOf: (need) => this.#needs.lackOf(need),
     });
@@ -117,12 +126,22 @@ export class NodeWork implements Work {
     this.#view = orders.view;
     const leaseCounts = this.#deadman.renew(orders.leaseUntil, ownView(orders.view, this.#o.node)?.watchdog);
     this.#supervisor.obey(leaseCounts ? orders : { ...orders, leaseUntil: 0 });
+    this.#replicate(orders);
     if (!orders.settled) return;
     const needed = [...assignmentsOf(orders.view), ...this.#supervisor.tasks].flatMap(({ template }) => artifactsOf(template));
     this.#o.artifacts.keepOnly(needed.map(({ digest }) => digest));
   }
 
-  observe: Work["observe"] = () => ({ ...this.#supervisor.observe(), ...this.#deadman.report });
+  observe(): ReturnType<Work["observe"]> {
+    const seen = { ...this.#supervisor.observe(), ...this.#deadman.report };
+    return this.#replicator === undefined ? seen : { ...seen, states: { ...this.#replicator.states, ...seen.states } };
+  }
+
+  async copyVolume(end: StreamEnd, order: CopyOrder): Promise<void> {
+    await this.#loading;
+    if (this.#replicator === undefined) throw new Error("its view has no replicated volume yet");
+    await this.#replicator.serve(end, order);
+  }
 
   async bid(announcement: Announcement, withinMs: number): Promise<BidAnswer> {
     if (announcement.v !== bidVersion) throw new Error(`this agent bids by version ${bidVersion} of the formula`);
@@ -132,7 +151,7 @@ export class NodeWork implements Work {
     );
     const offer = { ...this.#meter.supplies, ...conditionOf(this.#o.sensors()) };
     const limits = ownView(this.#view, this.#o.node)?.limits ?? {};
-    return answerOf(announcement, { offer, reserved: reservedIn(this.#view), limits }, lacks);
+    return answerOf(announcement, { offer, reserved: reservedIn(this.#view, this.#o.node), limits }, lacks);
   }
 
   /** The file appears with the first start. */
@@ -155,9 +174,26 @@ export class NodeWork implements Work {
   /** The workloads go on. The next agent repeats a step that takes too long. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.race([this.#supervisor.close(), sleep(closeMs, undefined, { ref: false })]);
+    await Promise.race([
+      Promise.all([this.#supervisor.close(), this.#replicator?.close()]),
+      sleep(closeMs, undefined, { ref: false }),
+    ]);
     await this.#deadman.close();
     for (const { id } of this.#supervisor.tasks) this.#resources.ports.release(id);
+  }
+
+  #replicate({ view, settled }: Orders): void {
+    this.#volumes = settled && !this.#isClosed ? volumesOf(view) : new Map();
+    this.#replicator?.obey(this.#volumes);
+    if ([...this.#volumes.values()].every(({ holders }) => holders === undefined)) return;
+    const load = async (): Promise<void> => {
+      const { Replicator } = await import("./replication/replicator.ts");
+      if (this.#isClosed) return;
+      const [dataDir, { launcher }] = [this.#o.folder.path, this.#runtimes];
+      this.#replicator = new Replicator({ ...this.#o, dataDir, launcher, tasks: () => this.#supervisor.tasks });
+      this.#replicator.obey(this.#volumes);
+    };
+    this.#loading ??= load().catch((error: unknown) => this.#o.log.warn("volume-stuck", { why: reasonOf(error) }));
   }
 
   async #repeat(pauseMs: number, rest: number, measure: () => Promise<void>): Promise<void> {

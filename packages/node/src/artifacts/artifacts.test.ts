@@ -14,7 +14,8 @@ import { ArtifactFolder } from "../agent/artifact-folder.ts";
 import { collectGarbage, collectMs } from "./controllers.ts";
 import { copyToRemote, remoteSource } from "./remote.ts";
 import { rangeOf } from "./serve.ts";
-import type { ArtifactParts } from "./service.ts";
+import type { ArtifactParts, ArtifactService } from "./service.ts";
+import { advanceUpload } from "./upload.ts";
 
 const { signal } = new AbortController();
 
@@ -103,4 +104,13 @@ it("a member keeps what a row or a kept backup names, and everything while it ca
   writeFileSync(join(dir, ".git/shallow"), `${head}\n`);
   git("commit --allow-empty -m later");
   expect(await heldAfter(git("rev-parse HEAD"))).toEqual(new Set([inRow]));
+});
+
+it("a deposed leader completes no upload", async () => {
+  const { folder, add } = setUp();
+  const deposed = reject("no_leader", "");
+  const service = { folder, parts: { gateway: { barrier: async () => deposed } } } as unknown as ArtifactService;
+  expect(await advanceUpload(service, await add(Buffer.from("a")), { bytes: 1 }, { role: "operator", name: "admin" })).toEqual(
+    deposed,
+  );
 });

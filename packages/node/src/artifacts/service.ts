@@ -167,7 +167,7 @@ export class ArtifactService {
   async #isSound(digest: string, ageMs?: number): Promise<boolean> {
     const state = await this.folder.verify(digest, this.signal, ageMs);
     if (state !== "damaged") return state === "sound";
-    this.parts.log.warn("artifact-damaged", { digest, next: "the file was deleted and is fetched again; check this disk" });
+    this.parts.log.warn("artifact-damaged", { digest, next: "the file is fetched again; check this disk" });
     this.onDamaged();
     return false;
   }

@@ -91,18 +91,18 @@ export class BatchAnnouncement {
     return selection;
   }
 
-  /** Adds the nodes of instances that have only one, and returns their needs. Where there are too many, each try takes the next ones. */
+  /** Adds the nodes of instances that have only one, and returns the needs of single instances. Of too many, each try takes the next ones. */
   #pin(vacancies: readonly Vacancy[], tries: number): readonly string[] {
-    const pinned = vacancies.flatMap(({ node, needs }) => (node === undefined ? [] : { node, needs }));
+    const pinned = vacancies.flatMap(({ node, needs }) => (node === undefined && needs.length === 0 ? [] : { node, needs }));
     const size = pinned.some(({ needs }) => needs.length > 0) ? limits.needs : limits.nodes;
     const start = (tries % Math.max(1, Math.ceil(pinned.length / size))) * size;
     const taken = pinned.slice(start, start + size);
-    for (const { node } of taken) this.nodes.add(node);
+    for (const { node } of taken) if (node !== undefined) this.nodes.add(node);
     return taken.flatMap(({ needs }) => needs);
   }
 }
 
-function bidRulesOf(world: World, pool: string): BidRules {
+export function bidRulesOf(world: World, pool: string): BidRules {
   const { cpuOvercommit, memoryOvercommit, balloonOvercommit, hostReservePercent, weights } = rulesOf(world, pool);
   return { cpuOvercommit, memoryOvercommit, balloonOvercommit, hostReservePercent, weights };
 }

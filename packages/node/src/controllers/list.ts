@@ -9,6 +9,7 @@ import { powerController } from "../fencing/power-controller.ts";
 import type { OpenSwitch } from "../fencing/power-switch.ts";
 import { instanceController, type CloudPort } from "../fleet/controller.ts";
 import type { Gateway } from "../gateway/gateway.ts";
+import { replicationController, type ReplicationPorts } from "../replication/controller.ts";
 import { fromPure, type NodeController } from "../runner/controller.ts";
 import { Runner, type RunnerParts } from "../runner/runner.ts";
 import { handOver } from "./handover.ts";
@@ -32,6 +33,8 @@ export interface ControllerPorts
   readonly liveness: NodeController;
   /** They move files and write no entries, so the simulator has none. */
   readonly artifacts?: readonly NodeController[];
+  /** The simulator has no files to copy. */
+  readonly copyVolume?: ReplicationPorts["copyVolume"];
 }
 
 const handOverMs = 2_000;
@@ -46,6 +49,7 @@ export function startControllers(ports: ControllerPorts): Runner {
     p.liveness,
     ...(p.artifacts ?? []),
     workloadController(p),
+    ...(p.copyVolume === undefined ? [] : [replicationController({ ...p, copyVolume: p.copyVolume })]),
     fenceController(p),
     ...(p.openEnclosure === undefined ? [] : [chassisController({ ...p, openEnclosure: p.openEnclosure })]),
     powerController({ ...p, handOver: () => handOver(p.member.driver, handOverMs) }),

@@ -26,6 +26,7 @@ import { makeGateway, type Gateway } from "../gateway/gateway.ts";
 import { makeLeaderLink } from "../gateway/leader-link.ts";
 import type { StreamDeps } from "../gateway/stream-session.ts";
 import { AgentService } from "../sessions/service.ts";
+import { relayCopy } from "../replication/relay.ts";
 import { StreamService } from "../streams/service.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import { exitCodes } from "../process/exit-codes.ts";
@@ -60,17 +61,18 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   const artifacts = artifactsOf(d, store, gateway, backups);
   const agents = agentsOf(d, member, gateway, artifacts);
   const switches = makeSwitches({ configuration: d.configuration, store, dialAt: d.dialAt, now: d.clock.now });
+  const access = accessOf(d, member, gateway, agents);
   const controllers = controllersOf(d, member, {
     ...switches,
     gateway,
     backups,
     liveness: agents.liveness,
     askAgents: (question) => agents.ask(question),
+    copyVolume: (request, signal) => relayCopy((name) => access.find(name), request, signal),
     artifacts: artifactControllers(artifacts),
     heard: () => heard,
   });
   const unfollowAddresses = followAddresses(d, member, gateway);
-  const access = accessOf(d, member, gateway, agents);
   const unfollow = followConfiguration(d, store, backups);
   let stopped: Promise<void> | null = null;
   const stop = async (handingOver: boolean): Promise<void> => {
@@ -276,7 +278,7 @@ function agentsOf(
 function controllersOf(
   d: Aetherd,
   member: RunningMember<PeerTransport>,
-  ports: Pick<ControllerPorts, "gateway" | "backups" | "liveness" | "askAgents" | "artifacts" | "heard"> &
+  ports: Pick<ControllerPorts, "gateway" | "backups" | "liveness" | "askAgents" | "copyVolume" | "artifacts" | "heard"> &
     ReturnType<typeof makeSwitches>,
 ): Runner {
   const { configuration, settings, dialAt } = d;

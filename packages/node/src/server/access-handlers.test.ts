@@ -48,7 +48,11 @@ it("an agent takes 128 streams, and another when one has closed", async () => {
   const member = new WebSocketServer({ noServer: true });
   const far: WebSocket[] = [];
   const dial = await listen((req, socket, head) => member.handleUpgrade(req, socket, head, (ws) => far.push(ws)));
-  const streams = new AgentStreams({ logFile: () => undefined, exec: () => Promise.reject(new Error("unused")) });
+  const streams = new AgentStreams({
+    logFile: () => undefined,
+    copyVolume: async () => undefined,
+    exec: () => Promise.reject(new Error("unused")),
+  });
   const near: WebSocket[] = [];
   for (let n = 0; n < 129; n++) await streams.answer({ ticket: "t" }, async () => (near[n] = await dial()));
   for (const reason of ["too_many", "not_found"]) {

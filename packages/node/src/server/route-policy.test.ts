@@ -52,7 +52,7 @@ describe("role × route", () => {
     );
     expect(open("operator")).toBe(
       "operators: renew; access: logs exec; artifacts: list get remove copies upload append; " +
-        "workloads: list get declare stop start restart recover remove volumes deleteVolume; tenants: list get; log: history auction",
+        "workloads: list get declare stop start restart recover remove volumes promoteVolume deleteVolume; tenants: list get; log: history auction",
     );
   });
 

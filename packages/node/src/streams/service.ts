@@ -74,7 +74,7 @@ export class StreamService {
     const refusal = request.t === "logs" ? null : execRefusal(world, { name: by }, row);
     if (refusal !== null) return refusal;
     const { node } = row;
-    const agent = await this.#find(node);
+    const agent = await this.find(node);
     if (agent === null) return reject("not_ready", `its node ${node} does not answer`, `aether node show ${node}`);
     const begin = (order: StreamOrder): Promise<number | null> => {
       if (ws.readyState !== ws.OPEN) return Promise.resolve(null);
@@ -98,7 +98,7 @@ export class StreamService {
   }
 
   /** An agent that counts as reachable may be between two sessions, and gets time to dial. */
-  async #find(node: string): Promise<WebSocket | null> {
+  async find(node: string): Promise<WebSocket | null> {
     const until = performance.now() + redialMs;
     for (;;) {
       const ws = (await this.reachOwn(node)) ?? (await this.#reach(node, () => this.#throughOthers(node)));

@@ -6,7 +6,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Amounts, Offer } from "@aether/core/bid/protocol";
 import type { View } from "../ports.ts";
 import { pidsIn } from "../runtime/cgroups.ts";
-import { volumeFolder } from "../runtime/disks/folder.ts";
+import { replicaFolder, volumeFolder } from "../runtime/disks/folder.ts";
 import type { Launcher } from "../runtime/launcher.ts";
 import { workFolderOf } from "../runtime/work-folder.ts";
 import { processOf } from "../runtime/processes.ts";
@@ -83,8 +83,10 @@ export class Meter {
       const { kind, resources } = task.template;
       if (resources.diskBytes > 0) folders.set(kind === "process" ? workFolderOf(task) : task.folder, resources.diskBytes);
     }
-    for (const [id, { driver, sizeBytes }] of volumesOf(view))
+    for (const [id, { driver, sizeBytes, holders }] of volumesOf(view)) {
       if (driver === "folder") folders.set(volumeFolder(this.#dataDir, id), sizeBytes);
+      if (holders !== undefined) folders.set(replicaFolder(volumeFolder(this.#dataDir, id)), sizeBytes);
+    }
     return folders;
   }
 }

@@ -2,6 +2,7 @@
 import type { StatsFs } from "node:fs";
 import type { Telemetry } from "@aether/core/agent/telemetry";
 import { noReservation, plus, type Offer, type Reservation, type Supply } from "@aether/core/bid/protocol";
+import { takesRoomOn } from "@aether/core/volume/order";
 import type { View } from "../ports.ts";
 import { cpuUse, type CpuTicks } from "../telemetry/proc.ts";
 import { decimal, numberOr, unknown } from "../telemetry/reading.ts";
@@ -50,7 +51,9 @@ export function conditionOf({
 }
 
 /** The node's own copy of the ledger. */
-export function reservedIn(view: View): Reservation {
-  const diskBytes = [...volumesOf(view).values()].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+export function reservedIn(view: View, node = ""): Reservation {
+  const diskBytes = [...volumesOf(view).values()]
+    .filter((order) => takesRoomOn(order, node))
+    .reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   return assignmentsOf(view).reduce((sum, { reservation }) => plus(sum, reservation), { ...noReservation, diskBytes });
 }

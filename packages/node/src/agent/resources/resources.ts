@@ -2,18 +2,18 @@
 import { chmod, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Assignment } from "@aether/core/placement/assignment";
-import { volumeId } from "@aether/core/volume/order";
 import { artifactsOf } from "@aether/core/workload-spec/artifacts";
 import { accountOf } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
-import type { Disk, Inputs, Task } from "../runtime/runtime.ts";
+import type { Inputs, Task } from "../runtime/runtime.ts";
 import { PortClaims } from "./addresses.ts";
 import { ownVariables } from "./environment.ts";
 import type { SealedSecrets } from "./sealed-secrets.ts";
 import { withSecrets, type ReadSecret } from "./secrets.ts";
 import type { TaskStore } from "./task-store.ts";
+import { attachVolumes, deleteVolume, type VolumeSources } from "./volumes.ts";
 
-interface Sources {
+interface Sources extends VolumeSources {
   readonly node: string;
   readonly store: TaskStore;
   readonly runtimes: Runtimes;
@@ -40,7 +40,7 @@ export class Resources {
     const account = template.kind === "process" ? await accountOf(template.user) : undefined;
     const artifacts: Record<string, string> = {};
     for (const { digest } of artifactsOf(template)) artifacts[digest] = await this.#s.fetchArtifact(digest, signal);
-    const volumes = await this.#attach(assignment);
+    const volumes = await attachVolumes(this.#s, assignment);
     const [host, ports] = [await this.#s.address(), await this.ports.assign(id, template)];
     return { ...assignment, ...this.#s.store.placeOf(id), host, ports, artifacts, volumes, ...(account && { account }) };
   }
@@ -51,7 +51,7 @@ export class Resources {
       ...task,
       host,
       ports: await this.ports.assign(task.id, task.template, task.ports),
-      volumes: await this.#attach(task),
+      volumes: await attachVolumes(this.#s, task),
     };
   }
 
@@ -86,16 +86,7 @@ export class Resources {
   }
 
   async deleteVolume(id: string, driver: string): Promise<void> {
-    await (await this.#s.runtimes.driver(driver)).delete(id);
-  }
-
-  async #attach({ workload, slot, template }: Assignment): Promise<Task["volumes"]> {
-    const volumes: Record<string, Disk> = {};
-    for (const { name, driver, sizeBytes } of template.volumes) {
-      const disks = await this.#s.runtimes.driver(driver);
-      volumes[name] = await disks.attach(volumeId(workload, slot, name), sizeBytes, template.kind === "vm" ? "device" : "folder");
-    }
-    return volumes;
+    await deleteVolume(this.#s, id, driver);
   }
 
   /** The template's variables win. */

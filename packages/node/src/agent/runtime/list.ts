@@ -15,6 +15,7 @@ const runtimes: Makers<Runtime> = {
 
 const drivers: Makers<DiskDriver> = {
   folder: folderDriver,
+  shared: async () => new (await import("./disks/shared-folder.ts")).SharedDriver(),
   zfs: async () => new (await import("./disks/zfs.ts")).ZfsDriver(),
   lvm: async () => new (await import("./disks/lvm.ts")).LvmDriver(),
 };

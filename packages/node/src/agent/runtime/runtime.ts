@@ -94,6 +94,8 @@ export interface Execution {
 export interface DiskDriver {
   /** Why this node cannot keep such volumes, or null. */
   probe(): Promise<string | null>;
+  /** Where its epoch mark goes, if not into the agent's data folder: the path of the volume's folder. */
+  placeOf?(id: string): Promise<string>;
   has(id: string): Promise<boolean>;
   /** Makes the volume if it is not there. A machine prefers a device; in a folder it keeps an image file. */
   attach(id: string, sizeBytes: number, prefer: Disk["type"]): Promise<Disk>;

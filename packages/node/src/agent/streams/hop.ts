@@ -12,6 +12,7 @@ export type StreamFrame =
   | { readonly t: "credit"; readonly channel: number; readonly bytes: number }
   | { readonly t: "resize"; readonly columns: number; readonly rows: number }
   | ({ readonly t: "position" } & LogPosition)
+  | { readonly t: "copied"; readonly afterMs: number; readonly bytes: number }
   | { readonly t: "exit"; readonly code: number }
   | ({ readonly t: "fault" } & Omit<Rejection, "rejected">);
 

@@ -1,6 +1,7 @@
 /** The agent's side of streams: it dials when a member asks, and carries out the one order that comes. */
 import type { LogsRequest, StreamOrder } from "@aether/core/access/routes";
 import { reject } from "@aether/core/kernel/command";
+import type { CopyOrder } from "@aether/core/volume/order";
 import type { WebSocket } from "ws";
 import type { ExecRequest, Execution } from "../runtime/runtime.ts";
 import { endWithFault, firstFrame, keepAlive, ticketPath } from "./hop.ts";
@@ -10,6 +11,7 @@ import { channels, StreamEnd } from "./stream-end.ts";
 export interface Placements {
   logFile(placement: string): string | undefined;
   exec(placement: string, request: ExecRequest): Promise<Execution>;
+  copyVolume(end: StreamEnd, order: CopyOrder): Promise<void>;
 }
 
 const streamsMax = 128;
@@ -40,7 +42,9 @@ export class AgentStreams {
   }
 
   async #serve(ws: WebSocket): Promise<void> {
-    const order = (await firstFrame(ws, orderMs)) as StreamOrder | null;
+    const order = (await firstFrame(ws, orderMs)) as StreamOrder | CopyOrder | null;
+    if (order?.t === "volume-send" || order?.t === "volume-receive")
+      return this.#placements.copyVolume(new StreamEnd(ws), order).then(() => ws.close());
     if (order?.t !== "logs" && order?.t !== "exec") throw new Error("the agent got no order that it knows");
     if (this.#open.size > streamsMax)
       return endWithFault(ws, reject("too_many", `its node has ${streamsMax} open streams`, "close some"));

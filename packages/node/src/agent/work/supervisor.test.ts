@@ -175,6 +175,21 @@ describe("orders", () => {
     expect(node.supervisor.observe().states).toEqual({ "volume/web.0.data": { deleted: 5 } });
   });
 
+  it("hold a new placement back while the fenced one, started again by a boot, has the volume", async () => {
+    const template = { volumes: [{ name: "data", path: "d", sizeBytes: 1, driver: "folder" }] } as const;
+    await node.show(placed(template));
+    await node.restartAgent("second");
+    await pass(5_000);
+    await node.show({ "placement/a": { wanted: "ended" }, "placement/b": assignmentOf(template, { index: 9 }) });
+    expect([node.runs(), node.runs("b"), node.report("b")?.message]).toEqual([
+      true,
+      false,
+      "it waits for an earlier placement to end",
+    ]);
+    await pass(5_000);
+    expect([node.runs(), node.runs("b")]).toEqual([false, true]);
+  });
+
   it("stop a task on a full disk, and report that only once it is stored", async () => {
     await node.show(placed());
     node.disk = fails("no space");

@@ -18,6 +18,7 @@ import { workloads } from "@aether/core/workload/state";
 import { makeManualClock } from "@aether/raft/driver/manual-clock";
 import type { Answer } from "@aether/store/types";
 import { makeLog } from "../../process/log.ts";
+import { replicationController } from "../../replication/controller.ts";
 import { Runner } from "../../runner/runner.ts";
 import { ManualStore } from "../../runner/testing/manual-store.ts";
 import type { Question, Reply } from "../../sessions/questions.ts";
@@ -52,6 +53,8 @@ export class Market {
   readonly entries: (readonly DomainEvent[])[] = [];
   readonly questions: Question[] = [];
   readonly runner: Runner;
+  /** Stands for each copy of a volume. */
+  copy = () => Promise.resolve({ afterMs: 0, bytes: 1 });
   /** Called after each entry. */
   onEntry = (): void => undefined;
   /** What nodes report of a placement that is ordered to stop. */
@@ -65,8 +68,14 @@ export class Market {
       (line) => this.logged.push(line),
       () => new Date(0),
     );
-    const controller = workloadController({ timers: clock, askAgents: (question) => this.#ask(question) });
-    this.runner = new Runner([controller], { node: "n1", store, timers: clock, clock, log });
+    const ports = { timers: clock, askAgents: (question: Question) => this.#ask(question) };
+    this.runner = new Runner([workloadController(ports), replicationController({ ...ports, copyVolume: () => this.copy() })], {
+      node: "n1",
+      store,
+      timers: clock,
+      clock,
+      log,
+    });
     this.apply([GenerationBegun.of(generationId, { generation: 1, clusterId })]);
     for (const name of nodes) this.join(name);
   }

@@ -7,8 +7,8 @@ import { podman } from "./podman.ts";
 export class Networks {
   readonly #made = new Set<string>();
 
-  /** Makes what is missing, and resolves with the options of `podman run`. */
-  async options({ tenant, vlan }: Pick<Task, "tenant" | "vlan">): Promise<readonly string[]> {
+  /** Makes what is missing, and resolves with the options of `podman run`. `mac` is for the VLAN. */
+  async options({ tenant, vlan }: Pick<Task, "tenant" | "vlan">, mac?: string): Promise<readonly string[]> {
     const bridge = await tenantBridge(vlan);
     // Without root each container has a network stack of its own in user space.
     if (process.getuid?.() !== 0) return [];
@@ -16,7 +16,11 @@ export class Networks {
     if (bridge === null) return [`--network=${nat}`];
     const tagged = await this.#make(`aether-vlan${vlan}`, "--driver=macvlan", `--opt=parent=${bridge}`, "--ipam-driver=none");
     // Like a machine, the container sets its own address in the VLAN.
-    return [`--network=${nat}:interface_name=eth0`, `--network=${tagged}:interface_name=eth1`, "--cap-add=NET_ADMIN,NET_RAW"];
+    return [
+      `--network=${nat}:interface_name=eth0`,
+      `--network=${tagged}:interface_name=eth1${mac === undefined ? "" : `,mac=${mac}`}`,
+      "--cap-add=NET_ADMIN,NET_RAW",
+    ];
   }
 
   /** After a failed start: somebody may have pruned them. */

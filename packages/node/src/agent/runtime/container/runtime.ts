@@ -15,6 +15,7 @@ import { logName } from "../shim.ts";
 import { lastWords, obstacleOf, tolerate, toolEnvironment } from "../tool.ts";
 import { environmentOptions, removeSecrets } from "./environment.ts";
 import { Images, unusedMsMax } from "./images.ts";
+import { macAddress } from "../mac-address.ts";
 import { Networks } from "./networks.ts";
 import { commonOptions, containerName, limitOptions, pidFile, podman, taskOptions } from "./podman.ts";
 
@@ -66,7 +67,7 @@ export class ContainerRuntime implements Runtime {
     if (before.state === "running") return;
     if (before.state === "exited") await removeContainer(task);
     const options = [
-      ...(await this.#networks.options(task)),
+      ...(await this.#networks.options(task, macAddress(task, "tenant"))),
       ...(await environmentOptions(task, inputs, join(this.#launcher.runFolder(task), "podman.env"))),
       ...taskOptions(task, inputs),
     ];

@@ -6,6 +6,7 @@ import { removeTree } from "../remove-tree.ts";
 import type { DiskDriver } from "../runtime.ts";
 
 export const volumeFolder = (dataDir: string, id: string): string => join(dataDir, "volumes", id);
+export const replicaFolder = (place: string): string => `${place}@replica`;
 
 export const folderDriver = (dataDir: string): DiskDriver => ({
   probe: () => Promise.resolve(null),
@@ -14,5 +15,5 @@ export const folderDriver = (dataDir: string): DiskDriver => ({
     await mkdir(volumeFolder(dataDir, id), { recursive: true, mode: 0o700 });
     return { type: "folder", path: volumeFolder(dataDir, id) };
   },
-  delete: (id) => removeTree(volumeFolder(dataDir, id)),
+  delete: (id) => removeTree(volumeFolder(dataDir, id)).then(() => removeTree(replicaFolder(volumeFolder(dataDir, id)))),
 });

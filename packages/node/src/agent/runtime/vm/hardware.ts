@@ -1,5 +1,4 @@
 /** What a machine is made of, under either engine. */
-import { createHash } from "node:crypto";
 import type { Task } from "../runtime.ts";
 
 export const MiB = 2 ** 20;
@@ -7,14 +6,6 @@ export const MiB = 2 ** 20;
 export const instanceName = ({ workload, slot }: Task): string => `${workload}.${slot}`;
 export const cpuCount = ({ template }: Task): number => Math.max(1, Math.ceil(template.resources.cpuMillis / 1000));
 export const memoryMiB = ({ template }: Task): number => Math.ceil(template.resources.memoryBytes / MiB);
-
-/** Locally administered, and the same on every node. */
-export function macAddress(task: Task, network: "user" | "tenant"): string {
-  const hash = createHash("sha256")
-    .update(`${instanceName(task)} ${network}`)
-    .digest("hex");
-  return `02${hash.slice(0, 10).replace(/../g, ":$&")}`;
-}
 
 export function artifactPath(task: Task, { digest, name }: { readonly digest: string; readonly name: string }): string {
   const path = task.artifacts[digest];

@@ -2,7 +2,8 @@
 import { isIPv4 } from "node:net";
 import type { Task } from "../runtime.ts";
 import { dataDisks, rootDisk } from "./disks.ts";
-import { artifactPath, cpuCount, instanceName, kernelArguments, macAddress, memoryMiB, portForwards } from "./hardware.ts";
+import { macAddress } from "../mac-address.ts";
+import { artifactPath, cpuCount, instanceName, kernelArguments, memoryMiB, portForwards } from "./hardware.ts";
 import { seedFile } from "./seed.ts";
 
 export const qemu = "qemu-system-x86_64";

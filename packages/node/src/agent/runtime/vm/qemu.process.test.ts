@@ -8,7 +8,7 @@ import { freePort } from "../../../testing/cluster-harness.ts";
 import { Launcher } from "../launcher.ts";
 import type { Task } from "../runtime.ts";
 import { dataDirOf, noInputs } from "../testing/task.ts";
-import { macAddress } from "./hardware.ts";
+import { macAddress } from "../mac-address.ts";
 import { runsGuest } from "./kvm.ts";
 import { MachineRuntime } from "./machine-runtime.ts";
 import { qemuCommand } from "./qemu-command.ts";
@@ -80,7 +80,7 @@ describe.skipIf(!canRunGuests)("QEMU", () => {
     });
 
     it("has its kernel arguments, a balloon, and the MAC address of its name", async () => {
-      const mac = macAddress({ ...task, id: "web.0.elsewhere" }, "user");
+      const mac = macAddress({ workload: task.workload, slot: task.slot }, "user");
       expect(await output("cat /proc/cmdline /sys/class/net/eth0/address")).toContain(` one=a,b\n${mac}\n`);
       expect(macAddress({ ...task, slot: "1" }, "user")).not.toBe(mac);
       const runFolder = new Launcher(dataDirOf(task)).runFolder(task);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { textIn } from "../../../telemetry/reading.ts";
 import { pidFile } from "../../container/podman.ts";
+import { macAddress } from "../../mac-address.ts";
 import type { Task } from "../../runtime.ts";
 import { attachTap, removeTap, tenantBridge } from "../../vlan.ts";
 import { containers, launch, logOf, sh, taskNamed, untilMatch } from "./stage.ts";
@@ -36,6 +37,7 @@ export async function vlans(): Promise<void> {
   assert.deepEqual(bridged(), [tap, "aether-vl20"]);
 
   const [first, second, other] = [await containerIn(20, 1), await containerIn(20, 2), await containerIn(30, 3)];
+  assert.match(sh(`${inside(first)} ip link show eth1`), new RegExp(macAddress(first, "tenant")));
   const behindNat = /inet ([\d.]+)/.exec(logOf(first))?.[1] ?? "";
   for (const address of ["192.0.2.1", "192.0.2.20", behindNat]) {
     answers(inside(second), address);

@@ -1,0 +1,45 @@
+import type { VolumeShown } from "@aether/core/scheduler/shapes";
+import { bytesText } from "@aether/core/text/bytes-text";
+import { spanText } from "@aether/core/text/span-text";
+import type { Run } from "../shell/command.ts";
+import { exit } from "../shell/failure.ts";
+import { momentText } from "../shell/moment.ts";
+import { printResult } from "../shell/result.ts";
+import { factLines } from "../workload/spec-text.ts";
+import { withWorkloads } from "../workload/with-workloads.ts";
+import { lossText, requireVolume, stateText } from "../placement/volumes.ts";
+
+/** `aether volume show ID`. */
+export const run: Run = (call, shell) =>
+  withWorkloads(call, shell, async ({ api }) => {
+    const volume = await requireVolume(api, call.arg("volume"));
+    const { id, node, driver, sizeBytes, tenant, replication, promoted, leftovers } = volume;
+    const facts = factLines({
+      volume: id,
+      state: stateText(volume),
+      node,
+      driver,
+      size: bytesText(sizeBytes),
+      tenant: tenant ?? "",
+      ...(replication && replicationFacts(id, replication)),
+      promoted: promoted === null ? "" : `${momentText(promoted.at)} from ${promoted.from}, lacking ${lossText(promoted.lossMs)}`,
+    });
+    const notes = leftovers.flatMap(
+      ({ node: other, folders }) =>
+        folders?.map((folder) => `set aside on ${other}: ${folder}`) ?? `${other} may still have earlier data`,
+    );
+    printResult(call, shell, volume, [facts, ...notes].join("\n").trimEnd());
+    return exit.done;
+  });
+
+function replicationFacts(id: string, replication: NonNullable<VolumeShown["replication"]>): Record<string, string> {
+  const { node, everyMs, asOf, bytes, lossMs, maxLossMs, fault, promotable, promoting } = replication;
+  return {
+    replica: `${node ?? "none"}, ${everyMs === null ? "no longer copied" : `copied every ${spanText(everyMs)}`}`,
+    "last copy": asOf === null ? "none" : `${momentText(asOf)}, ${bytesText(bytes ?? 0)}`,
+    "may lose": lossText(lossMs),
+    promotion: `after a fence, by ${maxLossMs === null ? "an operator" : `itself if at most ${spanText(maxLossMs)} are lost`}`,
+    problem: fault ?? "",
+    next: promotable && !promoting ? `aether volume promote ${id}` : "",
+  };
+}

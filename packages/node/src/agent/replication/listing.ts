@@ -1,0 +1,62 @@
+/** What a copy of a volume consists of. Names are bytes, held as Latin-1 text. */
+import { posix } from "node:path";
+
+export const chunkBytes = 2 ** 20;
+/** Both ends hold a listing in memory. */
+export const entriesMax = 200_000;
+/** It leaves room for the data folder within PATH_MAX. */
+export const pathBytesMax = 3_000;
+/** Stands for a chunk of zeros, which is neither sent nor written. */
+export const hole = "";
+
+interface Inode {
+  /** "/" is the volume. */
+  readonly path: string;
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+  readonly mtimeMs: number;
+  /** Inode number, size and times at the primary. */
+  readonly stamp: string;
+}
+
+/** `settled`: any later change of the content changes the stamp. */
+export type FileEntry = Inode & {
+  readonly type: "file";
+  readonly size: number;
+  readonly chunks: readonly string[];
+  readonly settled: boolean;
+};
+export type Entry =
+  | FileEntry
+  | (Inode & ({ readonly type: "folder" } | { readonly type: "symlink" | "hardlink"; readonly target: string }));
+
+/** By path, parents first. */
+export type Listing = ReadonlyMap<string, Entry>;
+
+export const bytesOf = (name: string): Buffer => Buffer.from(name, "latin1");
+
+export const filesOf = (listing: Listing) => [...listing.values()].filter((entry) => entry.type === "file");
+export const chunksOf = (listing: Listing): Set<string> =>
+  new Set(filesOf(listing).flatMap(({ chunks }) => chunks.filter((chunk) => chunk !== hole)));
+
+/** Takes an entry that another node has sent. None can lead out of the volume: its parent is a folder of the listing. */
+export function addEntry(listing: Map<string, Entry>, json: string): void {
+  const entry = JSON.parse(json) as Entry;
+  const { path } = entry;
+  const isPlain = /^(?:\/(?!\.\.?(?:\/|$))[^/]+)+$/.test(path) && bytesOf(path).toString("latin1") === path;
+  const hasPlace = path === "/" ? entry.type === "folder" : isPlain && listing.get(posix.dirname(path))?.type === "folder";
+  const hasTarget = entry.type !== "hardlink" || listing.get(entry.target)?.type === "file";
+  if (!hasPlace || !hasTarget || listing.has(path) || listing.size >= entriesMax)
+    throw new Error(`a listing cannot have the entry ${JSON.stringify(path)}`);
+  listing.set(path, entry);
+}
+
+const contentOf = (entry: Entry): string => (entry.type === "file" ? entry.chunks.join() : "target" in entry ? entry.target : "");
+
+export const isSameListing = (a: Listing, b: Listing): boolean =>
+  a.size === b.size &&
+  [...a.values()].every((entry) => {
+    const other = b.get(entry.path);
+    return other === entry || (other?.stamp === entry.stamp && contentOf(other) === contentOf(entry));
+  });

@@ -1,0 +1,128 @@
+/** One pass over a volume that its workload may be changing. Names are opened through their folder's descriptor, so no link is followed. */
+import { hash } from "node:crypto";
+import { constants, type Stats } from "node:fs";
+import { lstat, open, readdir, readlink } from "node:fs/promises";
+import { bytesOf, chunkBytes, entriesMax, hole, pathBytesMax, type Entry, type FileEntry, type Listing } from "./listing.ts";
+
+export interface PassOptions {
+  /** Files that have not changed since are not read. */
+  readonly before: Listing;
+  /** The bytes are valid until it resolves. */
+  readonly onChunk: (digest: string, bytes: Buffer) => Promise<void>;
+  /** Then it waits for no sync. */
+  readonly isPaused: boolean;
+  readonly signal: AbortSignal;
+}
+
+const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+/** File times are coarse, and a write sets them before it copies. */
+const settledMs = 2_000;
+const lookedAtOnce = 64;
+const zeros = Buffer.alloc(chunkBytes);
+
+export async function pass(folder: string, options: PassOptions): Promise<Listing> {
+  const walk = new Walk(options);
+  // The slash follows a link that an operator has put in the volume's place.
+  await walk.folder(Buffer.from(`${folder}/`), "/");
+  return walk.listing;
+}
+
+class Walk {
+  readonly listing = new Map<string, Entry>();
+  readonly #o: PassOptions;
+  /** By inode, the first path of a file that has several. */
+  readonly #linked = new Map<string, string>();
+  readonly #buffer = Buffer.allocUnsafe(chunkBytes);
+
+  constructor(options: PassOptions) {
+    this.#o = options;
+  }
+
+  async folder(place: Buffer, path: string): Promise<void> {
+    const handle = await open(place, flags | constants.O_DIRECTORY);
+    try {
+      this.#add({ type: "folder", ...inodeOf(path, await handle.stat()) });
+      const placeOf = (name: string): Buffer => bytesOf(`/proc/self/fd/${handle.fd}/${name}`);
+      const names = (await readdir(placeOf(""), "latin1")).toSorted();
+      const look = async (name: string) => {
+        const child = `${path === "/" ? "" : path}/${name}`;
+        return { name, child, stats: await lstat(placeOf(name)).catch(unlessReplaced(child)) };
+      };
+      for (let at = 0; at < names.length; at += lookedAtOnce)
+        for (const { name, child, stats } of await Promise.all(names.slice(at, at + lookedAtOnce).map(look)))
+          if (stats !== null) await this.#child(placeOf(name), child, stats).catch(unlessReplaced(child));
+    } finally {
+      await handle.close();
+    }
+  }
+
+  async #child(place: Buffer, path: string, stats: Stats): Promise<void> {
+    if (stats.isDirectory()) return this.folder(place, path);
+    const inode = inodeOf(path, stats);
+    if (stats.isSymbolicLink()) return this.#add({ type: "symlink", ...inode, target: await readlink(place, "latin1") });
+    if (!stats.isFile()) return;
+    // Inode numbers can exceed what a number holds exactly.
+    const key = stats.nlink > 1 ? await lstat(place, { bigint: true }).then(({ dev, ino }) => `${dev} ${ino}`) : "";
+    const [target, known] = [this.#linked.get(key), this.#o.before.get(path)];
+    if (target !== undefined) return this.#add({ type: "hardlink", ...inode, target });
+    const entry = known?.type === "file" && known.settled && known.stamp === inode.stamp ? known : await this.#read(place, path);
+    if (entry === null) return;
+    this.#add(entry);
+    if (key !== "") this.#linked.set(key, path);
+  }
+
+  async #read(place: Buffer, path: string): Promise<FileEntry | null> {
+    const handle = await open(place, flags);
+    try {
+      const [now, stats] = [Date.now(), await handle.stat()];
+      if (!stats.isFile()) return null;
+      const settled = !this.#o.isPaused && now - stats.ctimeMs > settledMs;
+      // A mapped page that is dirty already changes without a trace in the file's times.
+      if (settled) await handle.datasync();
+      const chunks: string[] = [];
+      let size = 0;
+      while (size < stats.size && size === chunks.length * chunkBytes) {
+        this.#o.signal.throwIfAborted();
+        const { bytesRead } = await handle.read(this.#buffer, 0, Math.min(chunkBytes, stats.size - size), size);
+        const bytes = this.#buffer.subarray(0, bytesRead);
+        const digest = bytes.equals(zeros.subarray(0, bytesRead)) ? hole : hash("sha256", bytes);
+        if (digest !== hole) await this.#o.onChunk(digest, bytes);
+        chunks.push(digest);
+        size += bytesRead;
+      }
+      const inode = inodeOf(path, stats);
+      if (size < stats.size && inodeOf(path, await handle.stat()).stamp === inode.stamp)
+        throw new Error(`${shown(path)} cannot be read to its end; check this disk`);
+      return { type: "file", ...inode, size, chunks, settled };
+    } finally {
+      await handle.close();
+    }
+  }
+
+  #add(entry: Entry): void {
+    this.#o.signal.throwIfAborted();
+    if (this.listing.size >= entriesMax) throw new Error(`a replicated volume has at most ${entriesMax} files and folders`);
+    if (entry.path.length > pathBytesMax) throw new Error(`a path has more than ${pathBytesMax} bytes: ${shown(entry.path)}`);
+    this.listing.set(entry.path, entry);
+  }
+}
+
+const shown = (path: string): string => JSON.stringify(bytesOf(path).toString());
+
+const inodeOf = (path: string, { mode, uid, gid, mtimeMs, ctimeMs, ino, size }: Stats) => ({
+  path,
+  mode: mode & 0o7777,
+  uid,
+  gid,
+  mtimeMs,
+  stamp: [ino, size, mtimeMs, ctimeMs].join(" "),
+});
+
+/** A name that went or changed its type has changed its folder too, which the next pass sees. */
+const unlessReplaced =
+  (path: string) =>
+  (error: NodeJS.ErrnoException): null => {
+    const { code = "", syscall } = error;
+    if (["ENOENT", "ENOTDIR", "ELOOP"].includes(code) || (code === "EINVAL" && syscall === "readlink")) return null;
+    throw syscall === undefined ? error : new Error(`cannot read ${shown(path)}: ${code}`);
+  };

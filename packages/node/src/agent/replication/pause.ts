@@ -1,0 +1,57 @@
+/** Holds a task still. A shell of its own ends the pause, so that an agent that hangs or dies leaves nothing frozen. */
+import { spawn } from "node:child_process";
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Launcher } from "../runtime/launcher.ts";
+import { sendSignal } from "../runtime/processes.ts";
+import { toolEnvironment } from "../runtime/tool.ts";
+import { textIn } from "../telemetry/reading.ts";
+
+export type Writer = ReturnType<Launcher["locate"]>;
+
+/** Arguments: the cgroup's file or nothing, the process group, seconds. It succeeds if its input ends in time. */
+const script = `file=$1 group=$2
+turn() { if [ -n "$file" ]; then echo "$1" >"$file"; else kill -s "$2" -- "-$group"; fi; }
+trap 'turn 0 CONT' EXIT
+trap 'exit 1' HUP INT TERM PIPE
+turn 1 STOP && echo && timeout "$3" cat`;
+
+const freezerOf = ({ cgroups }: Writer): string => cgroups.map((cgroup) => join(cgroup, "cgroup.freeze")).find(existsSync) ?? "";
+
+/** `isWhole`: no process of the task can run. Rejects unless the pause outlasts `work`. */
+export async function whilePaused<T>(
+  writer: Writer,
+  maxMs: number,
+  work: (over: AbortSignal, isWhole: boolean) => Promise<T>,
+): Promise<T> {
+  const late = new Error(`what the instance keeps changing cannot be read in a pause of ${maxMs / 1_000}s; raise max_pause`);
+  if (maxMs === 0) throw late;
+  const [freezer, over] = [freezerOf(writer), new AbortController()];
+  const words = ["-c", script, "aether-pause", freezer, String(writer.pid), String(maxMs / 1_000)];
+  const shell = spawn("/bin/sh", words, { detached: true, env: toolEnvironment(), stdio: ["pipe", "pipe", "ignore"] });
+  const ended = new Promise((resolve) => shell.once("exit", resolve).once("error", resolve)).then((code) => {
+    over.abort(code === 124 ? late : new Error("the instance could not be held in a pause"));
+    return code;
+  });
+  shell.stdin.on("error", () => undefined);
+  try {
+    await Promise.race([ended, new Promise((held) => shell.stdout.once("data", held))]);
+    const isHeld = (): boolean => freezer === "" || textIn(join(freezer, "../cgroup.events")).includes("frozen 1");
+    while (!isHeld() && !over.signal.aborted) await sleep(1);
+    const result = await work(over.signal, freezer !== "");
+    shell.stdin.end();
+    if ((await ended) !== 0) over.signal.throwIfAborted();
+    return result;
+  } finally {
+    shell.stdin.destroy();
+    if ((await ended) === null) thaw(writer);
+  }
+}
+
+/** After the shell was killed. */
+export function thaw(writer: Writer): void {
+  if (writer.pid === undefined) return;
+  if (freezerOf(writer) === "") sendSignal(-writer.pid, "SIGCONT");
+  else writeFileSync(freezerOf(writer), "0");
+}

@@ -1,0 +1,60 @@
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import type { View } from "../ports.ts";
+import { folderDriver } from "../runtime/disks/folder.ts";
+import { SharedDriver } from "../runtime/disks/shared-folder.ts";
+import { assignmentOf } from "../runtime/testing/task.ts";
+import { emptyView } from "../view.ts";
+import { attachVolumes, deleteVolume } from "./volumes.ts";
+
+/** With the driver `shared`, each call is another node's. */
+function setUp(driver: "folder" | "shared") {
+  const dir = mkdtempSync(join(tmpdir(), "aether-volumes-"));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const root = join(dir, "aether-volumes");
+  mkdirSync(root);
+  const node = (view: Partial<View>) => ({
+    dataDir: driver === "shared" ? mkdtempSync(join(dir, "node-")) : dir,
+    runtimes: { driver: async () => (driver === "shared" ? new SharedDriver(dir) : folderDriver(dir)) },
+    view: () => ({ ...emptyView, ...view }),
+  });
+  const start = (generation: number, index: number, things = {}) =>
+    attachVolumes(
+      node({ things }),
+      assignmentOf({ volumes: [{ name: "data", path: "d", sizeBytes: 1, driver }] }, { generation, index }),
+    );
+  return { root, node, start };
+}
+
+it.each(["folder", "shared"] as const)("a %s volume refuses an older epoch, also after claims at once", async (driver) => {
+  const { start } = setUp(driver);
+  await Promise.allSettled([9, 100, 20].map((index) => start(1, index)));
+  await expect(start(1, 99)).rejects.toThrow("a writer of epoch 1.100, and refuses 1.99");
+  await start(1, 100);
+  await start(2, 3);
+  await expect(start(1, 100)).rejects.toThrow("epoch 2.3");
+});
+
+it("a volume that was used does not start empty", async () => {
+  await expect(setUp("folder").start(1, 1, { "volume/web.0.data": { used: true } })).rejects.toThrow("is missing");
+});
+
+it("a bare mount point gets no data, and confirms no deletion", async () => {
+  const { root, node, start } = setUp("shared");
+  rmSync(root, { recursive: true });
+  await expect(start(1, 1)).rejects.toThrow("mount the share");
+  await expect(deleteVolume(node({}), "web.0.data", "shared")).rejects.toThrow("mount the share");
+  expect(existsSync(root)).toBe(false);
+});
+
+it("an old order does not delete a shared volume that was made anew", async () => {
+  const { root, node, start } = setUp("shared");
+  const remove = (index: number) => deleteVolume(node({ epoch: { generation: 1, index } }), "web.0.data", "shared");
+  await start(1, 50);
+  await expect(remove(40)).rejects.toThrow("refuses 1.40");
+  expect(readdirSync(root)).toContain("web.0.data");
+  await remove(60);
+  expect(readdirSync(root)).toEqual([]);
+});
