@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { Readable } from "node:stream";
+import { PassThrough, Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { expect, it } from "vitest";
 import { Channel } from "./channel.ts";
@@ -17,4 +17,16 @@ it("finds a marker wherever the stream is cut", async () => {
 it("refuses a line that is cut off or endless", async () => {
   await expect(channelOf("0").line()).rejects.toThrow("closed");
   await expect(channelOf("x".repeat(100_000)).line()).rejects.toThrow("too long");
+});
+
+it("drains what a stalled reader has left, and gives that reader nothing more", async () => {
+  const socket = new PassThrough();
+  const channel = new Channel(socket as unknown as Socket);
+  const reader = channel.until("<end>");
+  for (let count = 0; count < 100; count += 1) socket.write(Buffer.alloc(32_768));
+  await reader.next();
+  await channel.drain();
+  expect(socket.writableLength + socket.readableLength).toBe(0);
+  socket.write("late");
+  await expect(reader.next()).rejects.toThrow("closed");
 });
