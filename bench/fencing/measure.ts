@@ -9,7 +9,7 @@ import { DeclareWorkload } from "@aether/core/workload/commands";
 import { eventually } from "@aether/node/testing/cluster-harness";
 import { LocalCluster, patienceMs, type SeenEvent } from "@aether/sim/chaos/workloads/local-cluster";
 import { checkWrites, parseWrites, writeOnce } from "@aether/sim/chaos/workloads/writes";
-import { inParallel, step } from "../agents/meters.ts";
+import { inParallel } from "../agents/meters.ts";
 import { pause, say, type Stage } from "../stage.ts";
 import type { Death, FencingData } from "./figures.ts";
 
@@ -23,12 +23,13 @@ const sizes = [
 export async function measureFencing(stage: Stage): Promise<FencingData> {
   const deaths: Death[] = [];
   for (const size of stage.options.quick ? [{ workloads: 50, pools: 1, apartMs: 0 }] : sizes) {
+    say(`${2 * size.pools} deaths of nodes with ${size.workloads} workloads`);
     const cluster = stage.watch(new LocalCluster());
     const measured = deathsIn(cluster, size).catch((error: unknown) => {
       say(`logs: ${cluster.keepLogs()}`);
       throw error;
     });
-    deaths.push(...(await step(`nodes with ${size.workloads} workloads`, measured)));
+    deaths.push(...(await measured));
     await stage.end(cluster);
   }
   return { deaths };
