@@ -9,13 +9,16 @@ import { killAfterMs, stopMs } from "@aether/core/agent-protocol/times";
 import type { Assignment } from "@aether/core/placement/assignment";
 import type { PlacementReport } from "@aether/core/placement/report";
 import type { Template } from "@aether/core/workload-spec/spec";
+import { coverOf } from "../agent/deadman/cover.ts";
 import { DeadmanProcess } from "../agent/deadman/deadman-process.ts";
 import { gateScript } from "../agent/deadman/script.ts";
 import type { NodeWork } from "../agent/node-work.ts";
-import { Launcher } from "../agent/runtime/launcher.ts";
+import { Launcher, makeRunFolder } from "../agent/runtime/launcher.ts";
 import { isAlive, processOf, signalGroup, type ProcessId } from "../agent/runtime/processes.ts";
 import { ProcessRuntime } from "../agent/runtime/process.ts";
-import { assignmentOf } from "../agent/runtime/testing/task.ts";
+import { assignmentOf, disposeTask, taskOf } from "../agent/runtime/testing/task.ts";
+import { qemu } from "../agent/runtime/vm/qemu-command.ts";
+import { has, linux } from "../agent/runtime/vm/testing/guests.ts";
 import { textIn } from "../agent/telemetry/reading.ts";
 import { endWorkIn } from "../configuration/agent-folder.ts";
 import { clock, openWork, order } from "./testing/open-work.ts";
@@ -124,15 +127,38 @@ describe("when the lease ends", () => {
 
   it("a new lease does not save what has run without one", async () => {
     const first = await run();
-    const { id: guard } = deadman;
-    await until(() => clock.now() > Number(/since=(\d+)/.exec(deadman.read(`${id}.cover`))?.[1]));
-    signalGroup(guard, "SIGSTOP");
+    await until(() => existsSync(join(dataDir, "tasks/.lease")));
     await loseLease(0);
-    rmSync(join(dataDir, "tasks/.lease"), { force: true });
+    rmSync(join(dataDir, "tasks/.lease"));
     await nextAgent();
     order(work, placed(stubborn), clock.now() + longMs);
     await until(() => isAlive(printed()[1] ?? null));
     expect([isAlive(first), report()?.restarts]).toEqual([false, 0]);
+  });
+
+  it.skipIf(!has(qemu))("a machine's power button is pressed", async () => {
+    const task = taskOf({ kind: "vm", vm: linux, stop: { signal: "SIGTERM", graceMs: longMs } });
+    const monitors = ["-qmp", "unix:qmp,server=on,wait=off", "-qmp", "stdio"];
+    const engine = spawn(qemu, ["-machine", "none", "-display", "none", ...monitors], {
+      cwd: makeRunFolder(task),
+      detached: true,
+    });
+    onTestFinished(() => disposeTask(task).finally(() => engine.kill()));
+    let said = "";
+    engine.stdout.on("data", (bytes) => (said += String(bytes)));
+    engine.stdin.write('{"execute":"qmp_capabilities"}\n');
+    await until(() => said.includes("return"));
+    const machine = processOf(engine.pid ?? 0);
+    deadman.write(
+      "vm.cover",
+      `${coverOf(task, { cgroups: [], mark: "" })} since=1 start=${machine?.start} pid=${machine?.pid}\n`,
+    );
+    // A lease that ran out in the future lets the grace last.
+    deadman.write("lease", `1 ${clock.now() + longMs}\n`);
+    const left = deadman.ensure(null);
+    await expect.poll(() => said).toContain("POWERDOWN");
+    engine.kill();
+    await left;
   });
 
   it("another process with the number of a singleton is left alone", async () => {
@@ -215,6 +241,7 @@ describe("a watchdog", () => {
     await until(() => fed.length > 1);
     await work.close();
     signalGroup(deadman.id, "SIGKILL");
+    await until(() => !isAlive(deadman.id));
     await endWorkIn(dataDir, "halt");
     await expect.poll(() => fed).toMatch(/^\.+V$/);
     expect(deadman.exists).toBe(false);
@@ -234,7 +261,7 @@ describe("a watchdog", () => {
     await until(() => !isAlive(deadman.id));
     const next = deadman.ensure(deadman.watchdog);
     for (let passes = 0; passes < 3; passes++) {
-      rmSync(join(dataDir, "cgroup.kill"));
+      rmSync(join(dataDir, "cgroup.kill"), { force: true });
       await until(() => existsSync(join(dataDir, "cgroup.kill")));
     }
     writeFileSync(join(dataDir, "cgroup.procs"), "");

@@ -100,7 +100,7 @@ export class DeadmanProcess {
 
 function prefer(pid: number): void {
   try {
-    setPriority(pid, -10);
+    setPriority(pid, -20);
   } catch {
     // Only root may.
   }

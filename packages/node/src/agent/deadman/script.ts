@@ -23,6 +23,7 @@ contained() {
   case $words in *"$pidfile"*) ;; *) false ;; esac
 }
 group() { lives "$pid"; [ "\${born:-$start}" = "$start" ] && kill -s "$1" -- "-$pid"; }
+zombies() { ! grep -qE "[)] [^Z] [0-9]+ $pid " /proc/[0-9]*/stat 3>&-; }
 tree() {
   [ -d "$1" ] || return
   while read -r member; do found=1; [ "$member" -le 1 ] || kill -s "$2" "$member"; done <"$1/cgroup.procs"
@@ -30,12 +31,12 @@ tree() {
 }
 runs() {
   found=
-  lives "$pid" "$start" || contained || if [ -z "$cgroup" ]; then group 0; else tree "$cgroup" 0; [ -n "$found" ]; fi
+  tree "$cgroup" 0
+  [ -n "$found" ] || lives "$pid" "$start" || contained || { [ -z "$cgroup" ] && group 0 && ! zombies; }
 }
 destroy() {
   contained && kill -s KILL "$inner"
-  group KILL
-  [ -z "$cgroup" ] || echo 1 >"$cgroup/cgroup.kill" || tree "$cgroup" KILL
+  [ -n "$found" ] && echo 1 >"$cgroup/cgroup.kill" || { group KILL; tree "$cgroup" KILL; }
 }`;
 
 /**
@@ -57,6 +58,7 @@ pass() {
       aside 'true >"$folder/stopping"'
     fi
     case $asking in *" $id "*) eval "$ask" ;; esac
+    clock
     if [ "$now" -ge $((lapsed + ${killAfterMs})) ] || [ "$now" -ge $((noticed + grace)) ]; then destroy; else patient=1; fi
   done
   [ -n "$marks" ] && [ -z "$patient" ] || return
@@ -69,12 +71,14 @@ pass() {
 /**
  * Runs in its folder, with the watchdog as $1 and its own cgroup as $2; both may be empty. It begins when it reads its pid and start time.
  * `command` keeps a failure, such as that of a fork, from ending the shell. Opening the watchdog feeds it, and "V" lets closing disarm it.
+ * Where the kernel schedules by session, only the autogroup's priority puts it before the shims.
  */
 export const deadmanScript = `device=$1 until=0 lapsed=0 noticed=0
 trap 'leaving=1' TERM INT
 trap '' HUP PIPE
 [ -z "$2" ] || echo 0 >"$2/cgroup.procs"
 echo -1000 >/proc/self/oom_score_adj
+echo -20 >/proc/self/autogroup
 read -r self || exit
 ${clockFunction}
 ${livesFunction}
