@@ -30,6 +30,9 @@ it("a cluster in a cloud gets agents, gives one back, and leaves no machine behi
   expect(vendor.living()).toHaveLength(4);
   expect((await there.run("cluster", "status")).stdout).toContain("machines of agents: 3 enrolled");
 
+  const switched = await there.run("node", "power", "a2", "off", "--yes");
+  expect(switched.stdout, switched.stderr).toMatch(/hetzner\s+shows\s+machine\s+\d+\s+as\s+off/);
+
   // With no member to ask, three machines more than members are over the ceiling unless the journal counts them.
   expect(await there.run("cluster", "stop")).toMatchObject({ code: 0 });
   await recoverElsewhere([...room.machines.values()].find(({ name }) => name.endsWith("n1"))?.root ?? "", there.env);

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { tmpdir, uptime } from "node:os";
 import { basename, join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { agentFoldersOf, memberRegistryOf } from "@aether/cloud/local/layout";
@@ -58,8 +58,8 @@ async function stage() {
 it.each(["as this machine allows", "without cgroups"])("off kills a paused node with all its work, %s", async (how) => {
   const { power, dataDir, daemons, work } = await stage();
   const deadman = new DeadmanProcess(dataDir);
-  deadman.write("lease", "0 0\n");
-  expect(await deadman.ensure(null)).toBe(true);
+  deadman.write("lease", `${Math.round(uptime() + 300) * 1_000} 0\n`);
+  await vi.waitUntil(() => deadman.ensure(null), patiently);
   if (how === "without cgroups") vi.mocked(confine).mockReturnValueOnce({ cgroups: [], shimCgroup: "", unenforced: [] });
   const all = [await work(), deadman.id!, ...(await daemons()), ...workIn(dataDir).processes];
   for (const { pid } of all.filter(isAlive)) process.kill(pid, "SIGSTOP");
