@@ -38,7 +38,8 @@ it(
     const id = (await operator.json<WorkloadShown>("run", join(operator.folder, "till.toml"))).instances[0]?.placement ?? "";
     await expect.poll(() => textIn(starts), patiently).toBe("sesame sesame\n");
 
-    for (const { process } of [...operator.instances(), ...operator.instances("agent-instances")])
+    await operator.killMember("n1");
+    for (const { process } of operator.instances("agent-instances"))
       if (process !== null && signalProcess(process, "SIGKILL")) await awaitEnd(process, 30_000);
     await cutPower(dataDir, id);
     rmSync(join(dataDir, "secrets"), { recursive: true });
