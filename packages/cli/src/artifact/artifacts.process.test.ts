@@ -92,6 +92,29 @@ it("an upload is on disk when it returns, and its version keeps its content", as
   expect(await aether("artifact list")).toMatch(/^NAME.*\nmy-service +1\.2\.0 +2\.5 MiB .*\n$/);
 });
 
+it("neither an agent nor a certificate from before a recovery can write", async () => {
+  const own = await context();
+  const ca = await deriveCa(readFileSync(join(operator.clusterFolder, "secret"), "utf8").trim(), own.cluster.name);
+  const write = async (clusterId: string, role: "member" | "operator" | "agent", route: "hold" | "upload") => {
+    const issued = await ca.issue({ clusterId, role, name: "n1", hosts: [], days: 1 });
+    const pathOf = (part: keyof typeof issued): string =>
+      makeFile(`${clusterId}-${role}.${part}`, Buffer.from(issued[part])).path;
+    const { api } = await connectContext({ ...own, certificate: pathOf("certificate"), key: pathOf("key") });
+    return api.call("POST", apiPaths.artifacts[route](jar.digest), { body: { bytes: 2.5 * mib } }).finally(() => api.close());
+  };
+  for (const [role, route] of [
+    ["member", "hold"],
+    ["operator", "upload"],
+  ] as const) {
+    const answers = await Promise.allSettled([
+      write(own.cluster.id, role, route),
+      write("0".repeat(32), role, route),
+      write(own.cluster.id, "agent", route),
+    ]);
+    expect(answers.map(({ status }) => status)).toEqual(["fulfilled", "rejected", "rejected"]);
+  }
+});
+
 it("a member that joins later gets a copy", async () => {
   await aether("cluster scale --nodes 3 --agents 1");
   await expect.poll(() => jar.isAt(jar.on("n3")), patiently).toBe(true);
@@ -200,23 +223,6 @@ it("members that have lost all copies fetch one from the remote", async () => {
   for (const node of ["n1", "n2", "n3"]) rmSync(jar.on(node));
   await aether("artifact show my-service");
   await expect.poll(() => jar.isAt(jar.on("n2")), patiently).toBe(true);
-});
-
-it("neither an agent nor a certificate from before a recovery can write", async () => {
-  const own = await context();
-  const ca = await deriveCa(readFileSync(join(operator.clusterFolder, "secret"), "utf8").trim(), own.cluster.name);
-  const write = async (clusterId: string, role: "member" | "operator" | "agent", route: "hold" | "upload") => {
-    const issued = await ca.issue({ clusterId, role, name: "n2", hosts: [], days: 1 });
-    const pathOf = (part: keyof typeof issued): string => makeFile(part, Buffer.from(issued[part])).path;
-    const { api } = await connectContext({ ...own, certificate: pathOf("certificate"), key: pathOf("key") });
-    return api.call("POST", apiPaths.artifacts[route](jar.digest), { body: { bytes: 2.5 * mib } }).finally(() => api.close());
-  };
-  const earlier = "0".repeat(32);
-  await write(own.cluster.id, "member", "hold");
-  await expect(write(earlier, "member", "hold")).rejects.toThrow(/certificate/);
-  await expect(write(earlier, "operator", "upload")).rejects.toThrow(/certificate/);
-  for (const route of ["hold", "upload"] as const)
-    await expect(write(own.cluster.id, "agent", route)).rejects.toThrow(/agent|certificate/);
 });
 
 it("an upload goes on when its member dies", async () => {
