@@ -9,11 +9,11 @@ import { workloads, type WorkloadRow } from "@aether/core/workload/state";
 import type { Scene } from "../agents/scene.ts";
 import { hold } from "../checks/violation.ts";
 import {
-  downOf,
   idsOf,
   isWithinQuota,
   mayOverlap,
   memoryOf,
+  outagesOf,
   placed,
   serves,
   slotsOf,
@@ -91,7 +91,7 @@ export class LogRules {
       );
     }
     if ((reason === "updated" || reason === "moved") && spec.type === "service" && serves(rows, placement)) {
-      const down = downOf(rows, placement.workload, slotsOf(spec));
+      const down = outagesOf(rows, placement.workload, slotsOf(spec));
       hold(down <= spec.maxUnavailable, "updates and moves keep the budget", () => `with ${id}, ${down} are down`);
     }
   }

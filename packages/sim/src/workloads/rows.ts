@@ -4,6 +4,7 @@ import { fences } from "@aether/core/fence/state";
 import type { World } from "@aether/core/kernel/world";
 import { placements, type PlacementRow } from "@aether/core/placement/state";
 import { tenants } from "@aether/core/tenant/state";
+import { volumes } from "@aether/core/volume/state";
 import type { WorkloadSpec } from "@aether/core/workload-spec/spec";
 
 export type Placed = PlacementRow & { readonly id: string };
@@ -49,6 +50,15 @@ export const downOf = (rows: World, workload: string, slots: readonly string[]):
   slots
     .map((slot) => placed(rows, { workload, slot }))
     .filter((all) => all.length > 0 && !all.some((one) => one.ended === null && one.stop === null && serves(rows, one))).length;
+
+/** The same, but those whose volumes are on one draining node count once. */
+export function outagesOf(rows: World, workload: string, slots: readonly string[]): number {
+  const causeOf = (slot: string): string => {
+    const node = rows.get(volumes, `${workload}.${slot}.data`)?.row.node;
+    return node === undefined || rows.get(agents, node)?.row.duty === "on-duty" ? slot : `drain of ${node}`;
+  };
+  return new Set(slots.filter((slot) => downOf(rows, workload, [slot]) > 0).map(causeOf)).size;
+}
 
 /** With so many more instances of the spec. */
 export function isWithinQuota(rows: World, { tenant, template }: WorkloadSpec, more: number): boolean {
