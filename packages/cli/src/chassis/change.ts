@@ -1,5 +1,5 @@
 /** `aether chassis set|remove` and `aether chassis vlan add|remove`. */
-import { randomUUID, X509Certificate } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import * as Schema from "effect/Schema";
 import { GroupName } from "@aether/core/agent-token/profile";
 import { apiPaths } from "@aether/core/api/client-paths";
@@ -9,11 +9,11 @@ import type { ChassisShown } from "@aether/core/chassis/routes";
 import type { TenantShown } from "@aether/core/scheduler/tenant-routes";
 import type { Api, Written } from "../context/api.ts";
 import { withFeature } from "../context/with-feature.ts";
+import { plainFingerprint, readCertificates } from "../fence/trust.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
-import { readLines } from "../shell/text-file.ts";
 import { waitFor } from "../shell/wait.ts";
 import { checked, nameOf, orNew, parseList, withFlags, type FieldFlags } from "../tenancy/change.ts";
 import { faultsOf, readChassis, slotTable } from "./show.ts";
@@ -23,7 +23,8 @@ const managerFlags: FieldFlags<Partial<Manager>> = {
   url: ["url", parseUrl],
   user: ["user", String],
   password: ["password", parseReference],
-  fingerprint: ["fingerprint", parseFingerprint],
+  fingerprint: ["fingerprint", (text) => (text === "none" ? undefined : plainFingerprint(text))],
+  ca: ["ca", readAuthority],
   enclosure: ["enclosure", String],
   ports: ["ports", parseList],
 };
@@ -33,8 +34,7 @@ export const set: Run = (call, shell) =>
     const name = nameOf(call, GroupName);
     const before = (await readChassis(api, name).catch(orNew))?.manager;
     const defaults = { password: "${secrets:chassis/password}", enclosure: name, ports: [] };
-    const ca = await readAuthority(call.text("ca"));
-    const body = withFlags<Partial<Manager>>(call, before ?? defaults, Manager.fields, { ...managerFlags, ca: ["ca", () => ca] });
+    const body = withFlags<Partial<Manager>>(call, before ?? defaults, Manager.fields, managerFlags);
     const missing = (["vendor", "url", "user"] as const).filter((key) => body[key] === undefined);
     if (missing.length > 0)
       throw usage(`chassis ${name} is new, and needs --${missing.join(", --")}`, "see: aether chassis set --help");
@@ -129,19 +129,8 @@ function parseUrl(text: string): string {
   throw usage("--url takes https://HOST[:PORT], without user or password", "see: aether chassis set --help");
 }
 
-/** Also as browsers and openssl print it. */
-function parseFingerprint(text: string): string | undefined {
-  return text === "none" ? undefined : `sha256:${text.toLowerCase().replaceAll(/^sha256(?: fingerprint=)?|[:\s]/g, "")}`;
-}
-
-/** Only the certificates: the file may hold a key too. */
-async function readAuthority(path: string | undefined): Promise<string | undefined> {
-  if (path === undefined || path === "none") return undefined;
-  const text = await readLines(path, { what: "the authority's certificate" });
-  try {
-    const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [""];
-    return blocks.map((block) => new X509Certificate(block).toString()).join("");
-  } catch {
-    throw usage(`${path} holds no certificate in PEM`, "name a file that has -----BEGIN CERTIFICATE-----");
-  }
+function readAuthority(path: string): string | undefined {
+  const read = path === "none" ? undefined : readCertificates(path, ".");
+  if (typeof read === "object") throw usage(`--ca: ${read.fault}`, "name a certificate in PEM or DER");
+  return read;
 }

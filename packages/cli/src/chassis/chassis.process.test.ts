@@ -34,6 +34,7 @@ afterAll(async () => {
 
 it("declares a chassis, gives its slots VLANs, and reads a node's power through it", { timeout: 240_000 }, async () => {
   expect(await aether("chassis set c1 --password hunter2", 2)).not.toContain("hunter2");
+  expect(await aether(`chassis set c1 --ca ${operator.file}`, 2)).toContain("holds no certificate");
   const refused = await aether(`chassis set c1 --vendor hpe --url ${oneView.url} --user aether --ports tenants-1`, 1);
   expect(oneView.calls).toEqual([]);
   await aether(/aether (chassis set c1 --fingerprint \S+)/.exec(refused)?.[1] ?? refused);
@@ -44,7 +45,7 @@ it("declares a chassis, gives its slots VLANs, and reads a node's power through 
   expect(await aether("chassis vlan remove c1 10,20 --slots 2")).toContain("keeps VLAN 10, which Aether did not add");
   expect([oneView.vlansOf(1, 1).join(), oneView.vlansOf(2, 1).join()]).toEqual(["10,20,30", "10,30"]);
   await aether("chassis vlan add c1 99 --slots 1-2", 1);
-  expect(await aether("chassis show c1")).toContain("slot 1-2: OneView has 0 networks with VLAN 99");
+  expect(await aether("chassis show c1")).toContain("slot 1-2: VLAN 99: OneView has 0 such networks");
   expect(await aether("chassis list")).toMatch(/c1 +hpe +failed +2/);
 
   const [file, access] = [

@@ -1,19 +1,16 @@
 /** Reads a file of fence levels (docs/fencing.md). All faults are told at once, and none repeats a value: it may be a password. */
-import { X509Certificate } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { dirname } from "node:path";
 import * as Schema from "effect/Schema";
 import { KeyTooLarge, scanPositions, type Path, type Position } from "@aether/core/config/positions";
 import { decodeToml, parseTomlText } from "@aether/core/config/toml-text";
 import { httpsAccess, Level, levelsMax, LevelType } from "@aether/core/fencing/levels";
 import { faultsOf } from "@aether/core/kernel/define";
 import { nearest } from "@aether/core/kernel/nearest";
-import { decodeText } from "@aether/core/text/decode-text";
 import { counted } from "../shell/counted.ts";
 import { usage } from "../shell/failure.ts";
-import { faultText } from "../shell/machine-fault.ts";
 import { printable } from "../shell/printable.ts";
-import { homePath, readTextFile } from "../shell/text-file.ts";
+import { readTextFile } from "../shell/text-file.ts";
+import { plainFingerprint, readCertificates } from "./trust.ts";
 
 type Table = Record<string, unknown>;
 type Fields = Readonly<Record<string, Schema.Codec<unknown, unknown>>>;
@@ -101,26 +98,9 @@ class Reader {
     return this.#fault(path, `${key}: ${rule}${key === "password" ? "; a password itself is never stored" : ""}`);
   }
 
-  /** Only the certificates of a PEM or DER file: a private key beside them must not reach the log. */
   #certificates(name: string, path: Path): string | undefined {
-    if (name.includes("-----BEGIN")) return this.#fault(path, "ca: expected the path of a file");
-    let bytes: Buffer;
-    try {
-      const file = resolve(this.#folder, homePath(name));
-      const stat = statSync(file);
-      if (!stat.isFile() || stat.size > bytesMax) return this.#fault(path, `ca: ${name} is not a small file`);
-      bytes = readFileSync(file);
-    } catch (error) {
-      return this.#fault(path, `ca: cannot read ${name}: ${faultText(error)}`);
-    }
-    const decoded = decodeText(bytes);
-    const blocks = "text" in decoded ? [...decoded.text.matchAll(/-----BEGIN CERTIFICATE-----([^-]+)/g)] : [];
-    try {
-      const all = blocks.length === 0 ? [bytes] : blocks.map(([, body = ""]) => Buffer.from(body, "base64"));
-      return all.map((der) => new X509Certificate(der).toString()).join("");
-    } catch {
-      return this.#fault(path, `ca: ${name} holds no certificate, or a damaged one`);
-    }
+    const read = readCertificates(name, this.#folder);
+    return typeof read === "string" ? read : this.#fault(path, `ca: ${read.fault}`);
   }
 
   /** Tells of unknown keys, and returns the keys that were meant. */
@@ -140,7 +120,3 @@ class Reader {
     this.faults.push({ path, message });
   }
 }
-
-/** As OpenSSL and browsers print it: "sha256 Fingerprint=AB:CD:…". */
-const plainFingerprint = (written: string): string =>
-  `sha256:${written.toLowerCase().replaceAll(/^sha-?256(?: fingerprint=)?|[\s:]/g, "")}`;

@@ -132,7 +132,9 @@ export class ChassisCheck {
 function changeOf(row: ChassisRow, slot: number, trunk: Trunk): Change {
   const [add, remove] = [without(wantedIn(row, slot), trunk.vlans), without(claimedOn(row, slot, trunk.id), wantedIn(row, slot))];
   const isFree = (vlan: number) => trunk.obstacle(vlan) === null;
-  const obstacles = [...add, ...remove].flatMap((vlan) => trunk.obstacle(vlan) ?? []);
+  const obstacles = [...Map.groupBy(sorted([...add, ...remove]), (vlan) => trunk.obstacle(vlan))].flatMap(([why, vlans]) =>
+    why === null ? [] : `VLAN ${rangesText(vlans)}: ${why}`,
+  );
   return { trunk, add: add.filter(isFree), remove: remove.filter(isFree), obstacles };
 }
 

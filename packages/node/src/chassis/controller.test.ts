@@ -126,7 +126,9 @@ describe.each([
 
   it("are added although others cannot be", async () => {
     const s = await start(new Fake());
-    expect((await s.change([1, 20, 121], [], [1, 3]))?.fault).toMatch(/^VLAN 1 is the port's untagged network; .* VLAN 121;/);
+    expect((await s.change([1, 20, 121, 122], [], [1, 3]))?.fault).toMatch(
+      /^VLAN 1: it is the port's untagged network; VLAN 121-122: /,
+    );
     expect([s.ports(), s.row().seen?.slots[2]?.fault]).toEqual(["10,20 | 10,20", "the manager shows no server in slot 3"]);
   });
 

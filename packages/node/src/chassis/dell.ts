@@ -95,8 +95,8 @@ async function trunksOf(session: Session, tag: string, ports: readonly string[],
       id: `${tag}/${port}`,
       vlans: requiredList(nic, "Networks").flatMap(vlansOf),
       obstacle(vlan) {
-        if (at(nic, "NativeVLAN") === vlan) return `VLAN ${vlan} is the port's untagged network`;
-        return idOf(vlan) === undefined ? `OME-M has no network of just VLAN ${vlan}; define one, and add it to an uplink` : null;
+        if (at(nic, "NativeVLAN") === vlan) return "it is the port's untagged network";
+        return idOf(vlan) === undefined ? "each needs a network of its own in OME-M, on an uplink" : null;
       },
       async write(add, remove) {
         // There are no eTags here. Reading again makes the gap short.

@@ -109,9 +109,9 @@ class Appliance {
       obstacle(vlan) {
         if (sharer !== undefined)
           return `another connection, of ${textAt(sharer, "name")}, shares the network set; give each slot its own`;
-        if (urisOf(vlan).includes(native)) return `VLAN ${vlan} is the port's untagged network`;
+        if (urisOf(vlan).includes(native)) return "it is the port's untagged network";
         if (vlans.includes(vlan) || urisOf(vlan).length === 1) return null;
-        return `OneView has ${urisOf(vlan).length} networks with VLAN ${vlan}; it needs exactly one, in an uplink set`;
+        return `OneView has ${urisOf(vlan).length} such networks, and needs exactly one, in an uplink set`;
       },
       write: async (add, remove) => {
         const removed = remove.flatMap(urisOf);
