@@ -32,7 +32,14 @@ export async function openOutlets(
   };
   return {
     read,
-    set: (action) => (action === "reset" ? interrupt().finally(() => order("on")) : order(action)),
+    async set(action) {
+      if (action !== "reset") return order(action);
+      try {
+        await interrupt();
+      } finally {
+        await order("on");
+      }
+    },
     close: async () => void (await all(outlets, ({ session }) => session.close())),
   };
 }
