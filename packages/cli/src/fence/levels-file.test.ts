@@ -82,3 +82,8 @@ it("takes no levels only when the file says so", async () => {
   expect(await faultsIn("")).toContain("[[levels]]");
   expect(await faultsIn('[[level]]\ntype = "provider"')).toContain("did you mean levels?");
 });
+
+it("refuses a secret that no member would send", async () => {
+  const text = '[[levels]]\ntype = "ipmi"\nhost = "bmc"\nuser = "root"\npassword = "${secrets:cluster/secret}"';
+  expect(await faultsIn(text)).toContain("a secret under bmc/, pdu/ or chassis/");
+});

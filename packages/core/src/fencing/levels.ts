@@ -4,8 +4,13 @@ import { between, matching, text } from "../kernel/fields.ts";
 
 const optional = Schema.optionalKey;
 
+/** A password goes to an address that an operator chooses, and folders and stores also hold the secrets of other clusters and programs. */
+export const isSwitchSecret = (reference: string): boolean => /^\$\{secrets:(?:bmc|pdu|chassis)[/@#}]/.test(reference);
+
 /** The member that acts resolves it. */
-export const SecretReference = matching(/^\$\{secrets:[^\s{}]{1,256}\}$/, "a reference such as ${secrets:bmc/password}");
+export const SecretReference = matching(/^\$\{secrets:[^\s{}]{1,256}\}$/, "a reference such as ${secrets:bmc/password}").check(
+  Schema.makeFilter((reference: string) => isSwitchSecret(reference) || "expected a secret under bmc/, pdu/ or chassis/"),
+);
 
 /** Without `fingerprint` and `ca` the system's authorities check the certificate. */
 export const httpsAccess = {

@@ -2,6 +2,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parseSecretReference, replaceReferences, secretVariable, type SecretReference } from "@aether/core/config/references";
+import { isSwitchSecret } from "@aether/core/fencing/levels";
 import { decodeText } from "@aether/core/text/decode-text";
 import type { ResolveSecret } from "./power-switch.ts";
 
@@ -15,8 +16,6 @@ export interface SecretPlaces {
   readonly fromStore: (reference: SecretReference) => Promise<string | undefined>;
 }
 
-/** A password goes to an address that an operator chooses, and folder and store also hold the secrets of other clusters and programs. */
-const allowed = /^(?:bmc|pdu|chassis)(?:\/|$)/;
 const secretBytesMax = 64 * 1024;
 
 export const secretResolver =
@@ -25,7 +24,7 @@ export const secretResolver =
     const reference = parseSecretReference(/^\$\{secrets:(.*)\}$/.exec(text)?.[1] ?? "");
     if (reference === null) throw new Error("the password is no reference such as ${secrets:bmc/password}");
     const { path, version } = reference;
-    if (!allowed.test(path)) throw new Error(`${text} is refused: a switch gets only secrets under bmc/, pdu/ or chassis/`);
+    if (!isSwitchSecret(text)) throw new Error(`${text} is refused: a switch gets only secrets under bmc/, pdu/ or chassis/`);
     // Variables and some stores give one name to several paths.
     for (const [, own = ""] of JSON.stringify(configuration ?? null).matchAll(/\$\{secrets:([^@#}]+)/g))
       if (secretVariable(own) === secretVariable(path)) throw new Error(`${text} is refused: the cluster file uses that secret`);
