@@ -98,7 +98,8 @@ export function reviewReplica(world: World, volume: Volume, now: number): Domain
 
   const lossMs = lossOf(world, volume, now) ?? Infinity;
   if (hasLeft || !wantsInstances(workload) || lossMs > (replication?.maxLossMs ?? -1)) return null;
-  // After a failed promotion a person decides.
+  // For a workload that stays, and after a failed promotion, a person decides.
+  if (workload.spec.template.stay === true) return null;
   if (replica.unpackFault !== null || ineligibility(holder, constraints) !== null) return null;
   const isFenced = isProven(world, node, replica.copy?.source ?? -1);
   return isFenced && promotionRefusal(world, volume) === null ? promotionOrder(world, volume, lossMs) : null;
