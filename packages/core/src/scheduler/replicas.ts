@@ -98,8 +98,7 @@ export function reviewReplica(world: World, volume: Volume, now: number): Domain
 
   const lossMs = lossOf(world, volume, now) ?? Infinity;
   if (hasLeft || !wantsInstances(workload) || lossMs > (replication?.maxLossMs ?? -1)) return null;
-  // For a workload that stays, and after a failed promotion, a person decides.
-  if (workload.spec.template.stay === true) return null;
+  // After a failed promotion a person decides.
   if (replica.unpackFault !== null || ineligibility(holder, constraints) !== null) return null;
   const isFenced = isProven(world, node, replica.copy?.source ?? -1);
   return isFenced && promotionRefusal(world, volume) === null ? promotionOrder(world, volume, lossMs) : null;
