@@ -64,8 +64,7 @@ export class LevelRun {
     const before = await power.read();
     if (before.power === "off") return before;
     const isOrdered = await this.#submit(OrderFencePowerOff.of(this.#node, { step: this.#step.step, evidence: before.evidence }));
-    if (!isOrdered || typeof (await this.#p.gateway.barrier(barrierMs)) !== "number" || this.#signal.aborted)
-      throw new Overtaken();
+    if (!isOrdered || !(await this.#stillLeads())) throw new Overtaken();
     await failpoints.at?.("beforeFencePowerOff");
     await power.set("off");
     await failpoints.at?.("afterFencePowerOff");
@@ -76,6 +75,13 @@ export class LevelRun {
       if (this.#p.timers.now() - orderedAt >= limitMs)
         throw new Error(`it is not off ${limitMs / 1_000} s after the order was accepted: ${reading.evidence}`);
     }
+  }
+
+  /** A process that stood still finds the answers to its barrier before the news of another leader. */
+  async #stillLeads(): Promise<boolean> {
+    const askedAt = this.#p.timers.now();
+    const index = await this.#p.gateway.barrier(barrierMs);
+    return typeof index === "number" && this.#p.timers.now() - askedAt <= barrierMs && !this.#signal.aborted;
   }
 
   async #prove(power: PowerSwitch, first: PowerReading): Promise<void> {

@@ -1,4 +1,5 @@
 /** What must hold of fences: each event is judged against the machines, and each order to a switch against the log. */
+import { stopMs } from "@aether/core/agent-protocol/times";
 import { agents } from "@aether/core/agent/state";
 import type { FenceEvent } from "@aether/core/fence/events";
 import { fences } from "@aether/core/fence/state";
@@ -60,6 +61,11 @@ export class FenceRules {
     hold(singletons.length === 0, "a proof is true", () => `${node} is proven by ${by}, and has ${idsOf(singletons)}`);
     const wasOff = boot === undefined || boot !== this.#poweredBoot(node);
     hold(by !== "redfish" || wasOff, "a proof is true", () => `${node} has had power all the time`);
+    const { box, watchdog } = this.#machineOf(node) ?? {};
+    if (by !== "lease" || box === undefined) return;
+    const leftMs = box.jobs.leaseUntil + stopMs + (watchdog?.timeoutMs ?? 0) - box.now();
+    hold(leftMs <= 0, "a proof is true", () => `the watchdog of ${node} has ${leftMs.toFixed(0)} ms left`);
+    hold(watchdog?.virtual === false, "a proof is true", () => `${node} has no hardware watchdog`);
   }
 
   #closedUnproven(node: string): void {

@@ -42,12 +42,15 @@ export class Switches {
     const [scene, draw, load, session] = [this.#scene, this.#draw, this.#loadOf(node, level), { node, process }];
     const wait = (ms = draw.around(100)) =>
       new Promise<void>((resume) => scene.cluster.world.after(ms, process, "switch", resume));
-    const fault = scene.hasFaults && draw.chance(this.#plan.switchFaults) ? draw.pick(faults) : "sound";
+    const drawn = scene.hasFaults && draw.chance(this.#plan.switchFaults) ? draw.pick(faults) : "sound";
+    // A false reading can deceive only where a machine with power is silent.
+    const hangs = this.#machines.some(({ box }) => box.name === node && box.isOn && box.process?.paused !== false);
+    const fault = hangs && scene.hasFaults && this.#plan.switchFaults > 0 && draw.chance(0.4) ? "falseOff" : drawn;
     scene.count(`switch.${fault}`);
     const timeOut = (): Promise<never> => wait(5_000).then(() => Promise.reject(new Error("the switch does not answer")));
     if (load === undefined || fault === "unreachable") return timeOut();
     let [readings, isOrdered] = [0, false];
-    const falseReading = fault === "falseOff" ? 1 + draw.below(3) : 0;
+    const falseReading = fault === "falseOff" ? 1 + draw.below(2) : 0;
     this.#sessions.add(session);
     return {
       read: async (): Promise<PowerReading> => {
