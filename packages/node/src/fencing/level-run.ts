@@ -19,6 +19,12 @@ const [pollMs, barrierMs] = [1_000, 2_000];
 /** How long a switch may stay on after the order, how long it may be changing, and how long a node that is off may seem to speak. */
 const [obeyMs, changingMs, silenceMs] = [20_000, 180_000, 45_000];
 
+/** Only in time: a process that stood still finds the answers to its barrier before the news of another leader. */
+export async function passesBarrier({ timers, gateway }: Pick<FencePorts, "timers" | "gateway">): Promise<boolean> {
+  const askedAt = timers.now();
+  return typeof (await gateway.barrier(barrierMs)) === "number" && timers.now() - askedAt <= barrierMs;
+}
+
 /** The fence or the leadership has moved on. */
 class Overtaken extends Error {}
 
@@ -64,7 +70,7 @@ export class LevelRun {
     const before = await power.read();
     if (before.power === "off") return before;
     const isOrdered = await this.#submit(OrderFencePowerOff.of(this.#node, { step: this.#step.step, evidence: before.evidence }));
-    if (!isOrdered || !(await this.#stillLeads())) throw new Overtaken();
+    if (!isOrdered || !(await passesBarrier(this.#p)) || this.#signal.aborted) throw new Overtaken();
     await failpoints.at?.("beforeFencePowerOff");
     await power.set("off");
     await failpoints.at?.("afterFencePowerOff");
@@ -75,13 +81,6 @@ export class LevelRun {
       if (this.#p.timers.now() - orderedAt >= limitMs)
         throw new Error(`it is not off ${limitMs / 1_000} s after the order was accepted: ${reading.evidence}`);
     }
-  }
-
-  /** A process that stood still finds the answers to its barrier before the news of another leader. */
-  async #stillLeads(): Promise<boolean> {
-    const askedAt = this.#p.timers.now();
-    const index = await this.#p.gateway.barrier(barrierMs);
-    return typeof index === "number" && this.#p.timers.now() - askedAt <= barrierMs && !this.#signal.aborted;
   }
 
   async #prove(power: PowerSwitch, first: PowerReading): Promise<void> {

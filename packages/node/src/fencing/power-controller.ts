@@ -3,7 +3,7 @@ import type { PowerLevel } from "@aether/core/fencing/levels";
 import { FailPower, ForgetPower, OrderPower, RecordPower } from "@aether/core/power/commands";
 import { powers, switchesOf, type PowerRow } from "@aether/core/power/state";
 import type { ControllerContext, NodeController } from "../runner/controller.ts";
-import type { FencePorts } from "./level-run.ts";
+import { passesBarrier, type FencePorts } from "./level-run.ts";
 import type { PowerReading, PowerSwitch } from "./power-switch.ts";
 
 export interface PowerPorts extends Pick<FencePorts, "timers" | "gateway" | "openSwitch"> {
@@ -12,7 +12,7 @@ export interface PowerPorts extends Pick<FencePorts, "timers" | "gateway" | "ope
   readonly handOver: () => Promise<unknown>;
 }
 
-const [pollMs, barrierMs] = [1_000, 2_000];
+const pollMs = 1_000;
 /** How long a switch may ignore the order, and how long it may be changing. */
 const [obeyMs, changingMs] = [30_000, 180_000];
 const [switchesMax, handOversMax] = [16, 5];
@@ -91,13 +91,13 @@ class PowerRun {
   }
 
   async #switch(power: PowerSwitch, level: PowerLevel["type"]): Promise<void> {
-    const [{ action, requested }, { submit, gateway }] = [this.#row, this.#p];
+    const [{ action, requested }, { submit }] = [this.#row, this.#p];
     const fields = ({ evidence }: PowerReading) => ({ request: requested.index, level, evidence });
     let reading = await power.read();
     if (action === "reset" && reading.power === "off") return this.#fail(`it is off; switch it on instead (${reading.evidence})`);
     if (reading.power !== action) {
       const intent = await submit(OrderPower.of(this.#node, fields(reading)));
-      if (!intent.ok || intent.answer !== true || typeof (await gateway.barrier(barrierMs)) !== "number") return;
+      if (!intent.ok || intent.answer !== true || !(await passesBarrier(this.#p))) return;
       this.#abort.signal.throwIfAborted();
       this.#isOrdered = true;
       await power.set(action);

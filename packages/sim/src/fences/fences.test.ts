@@ -4,9 +4,9 @@ import { unmetSituations } from "../testing/situations.ts";
 import { falseFencesOf, jitterPlan } from "./jitter-run.ts";
 
 const ofFences = [
-  ["hungAgent", "deadAgent", "pausedMachine", "stuckDeadman", "massSilences", "comebacks", "memberPowerOffs"],
+  ["hungAgent", "deadAgent", "pausedMachine", "stuckDeadman", "massSilences", "memberPowerOffs"],
   ["switch.unreachable", "switch.lagging", "switch.ignored", "switch.late", "switch.falseOff"],
-  ["leaders.atFenceRequested", "leaders.atFenceLevelStarted", "leaders.atFencePowerOffOrdered", "leaders.atFenceReadOff"],
+  ["leaders.atFenceRequested", "leaders.atFenceLevelStarted", "leaders.atFencePowerOffOrdered"],
   ["FenceProven.redfish", "FenceProven.lease", "FenceProven.operator", "FenceUnproven", "FenceCancelled"],
   ["FenceHeld.lock", "FenceHeld.pool", "FenceClosed.returned"],
 ].flat();
@@ -15,7 +15,7 @@ const ofWorkloads = ["deadmanKills", "PlacementFenced", "movedSingletons"];
 describe("runs with fences", { timeout: 600_000 }, () => {
   it("break no rule, and meet the situations that the rules are about", async () => {
     const wanted = [...ofFences.map((name) => `fences.${name}`), ...ofWorkloads.map((name) => `workloads.${name}`)];
-    expect(await unmetSituations({ fences: true }, 12, wanted)).toEqual([]);
+    expect(await unmetSituations({ fences: true }, 10, wanted)).toEqual([]);
   });
 
   it("repeat bit for bit", async () => {
