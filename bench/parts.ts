@@ -92,7 +92,7 @@ export const parts: readonly Part[] = [
     name: "fencing",
     about: "a node's death until its 1, 50 or 500 workloads serve elsewhere, by power-off and by lease",
     minutes: 6.5,
-    quickMinutes: 1.5,
+    quickMinutes: 2,
     scene: null,
     measure: measureFencing,
   }),

@@ -6,6 +6,7 @@ import { LabelAgent } from "@aether/core/agent/commands";
 import { SetFenceLevels } from "@aether/core/fencing/commands";
 import { MiB, specOf } from "@aether/core/workload-spec/testing/specs";
 import { DeclareWorkload } from "@aether/core/workload/commands";
+import { sendSignal } from "@aether/node/agent/runtime/processes";
 import { eventually } from "@aether/node/testing/cluster-harness";
 import { LocalCluster, patienceMs, type SeenEvent } from "@aether/sim/chaos/workloads/local-cluster";
 import { checkWrites, parseWrites, writeOnce } from "@aether/sim/chaos/workloads/writes";
@@ -22,8 +23,8 @@ const sizes = [
 
 export async function measureFencing(stage: Stage): Promise<FencingData> {
   const deaths: Death[] = [];
-  for (const size of stage.options.quick ? [{ workloads: 50, pools: 1, apartMs: 0 }] : sizes) {
-    say(`${2 * size.pools} deaths of nodes with ${size.workloads} workloads`);
+  for (const size of stage.options.quick ? [{ workloads: 500, pools: 1, apartMs: 0 }] : sizes) {
+    say(`${2 * size.pools} deaths; workloads on each node: ${size.workloads}`);
     const cluster = stage.watch(new LocalCluster());
     const measured = deathsIn(cluster, size).catch((error: unknown) => {
       say(`logs: ${cluster.keepLogs()}`);
@@ -79,7 +80,11 @@ class Pair {
 
   async kill(level: Death["level"]): Promise<Death> {
     const [node, from, diedAt] = [this.#nodes[level], this.#cluster.events.length, performance.now()];
-    const [served] = await Promise.all([this.#served(node), this.#cluster.kill({ role: "agent", node })]);
+    // A dead machine takes no CPU from the others, as its deadman would here. The stopped agent keeps its power on.
+    const agent = this.#cluster.pidOf({ role: "agent", node })!;
+    sendSignal(agent, "SIGSTOP");
+    for (const pid of this.#cluster.processesOf(node, "all")) if (pid !== agent) sendSignal(pid, "SIGKILL");
+    const served = await this.#served(node);
     const reportedAt = await this.#reported(from);
     const [violation] = checkWrites(parseWrites(readFileSync(this.#file, "utf8"))).violations;
     if (violation !== undefined) throw new Error(`${violation.workload}: ${violation.detail}`);
