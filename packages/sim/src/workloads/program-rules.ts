@@ -11,6 +11,7 @@ export class ProgramRules {
   readonly #scene: Scene;
   readonly #machines: readonly Machine[];
   readonly #ended = new Set<string>();
+  readonly #fenced = new Set<string>();
   readonly #jobs = new Set<string>();
   /** Where each singleton instance ran last, and with which epoch. A run has one generation. */
   readonly #ranOn = new Map<string, { readonly machine: Machine; readonly index: number }>();
@@ -21,6 +22,7 @@ export class ProgramRules {
 
   committed(event: WorkEvent): void {
     const { id } = event;
+    if (event.type === "PlacementFenced") this.#fenced.add(id);
     if (event.type !== "PlacementReported") return;
     const { phase } = event.state;
     this.#scene.count(`phase.${phase}`);
@@ -45,7 +47,8 @@ export class ProgramRules {
     const why = (): string => `${machine.box.label} starts ${task.id} beside ${idsOf(running)}`;
     hold(!this.#ended.has(task.id), "a placement that has ended does not run", why);
     hold(!running.some(({ id }) => id === task.id), "a placement has one program", why);
-    hold(memoryOf([...running, task]) <= roomOf(machine.box.name), "no node is overbooked", why);
+    const reserved = [...running, task].filter(({ id }) => !this.#fenced.has(id));
+    hold(memoryOf(reserved) <= roomOf(machine.box.name), "no node is overbooked", why);
     const before = latest.get(task.id);
     const wasDone = before?.exit?.code === 0 && !before.signalled && before.task.run === task.run;
     hold(!wasDone, "what has succeeded does not run again", why);
