@@ -108,7 +108,7 @@ describe("source files", () => {
         file === "packages/node/src/daemon/aetherd-agent.ts" ||
         file === "packages/node/src/daemon/testing/deadman-guest.ts" ||
         /^packages\/cli\/src\/testing\/(fake-cloud|hosts-lab|hosts-guest|container-guest)\.ts$/.test(file) ||
-        /^packages\/sim\/src\/(sim|soak|mutants\/(mutants|run-seeds)|chaos\/chaos)\.ts$/.test(file),
+        /^packages\/sim\/src\/(sim|soak|jitter|mutants\/(mutants|run-seeds)|chaos\/chaos)\.ts$/.test(file),
     );
     const live = new Set(roots);
     const queue = [...roots];
