@@ -139,6 +139,7 @@ export const eventCatalog: ReadonlyMap<string, { readonly noun: string; readonly
   ["PowerOrdered", { noun: "power", times: [] }],
   ["PowerObserved", { noun: "power", times: [] }],
   ["PowerFailed", { noun: "power", times: [] }],
+  ["PowerSettled", { noun: "power", times: [] }],
   ["PowerForgotten", { noun: "power", times: [] }],
   ["ChassisSet", { noun: "chassis", times: [] }],
   ["ChassisVlansWanted", { noun: "chassis", times: [] }],

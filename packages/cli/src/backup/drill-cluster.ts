@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isBoundAgent } from "@aether/core/agent/restore";
 import { agents } from "@aether/core/agent/state";
+import { fencings } from "@aether/core/fencing/state";
 import { apiPaths } from "@aether/core/api/client-paths";
 import { canonicalJson } from "@aether/core/kernel/canonical-json";
 import { registry } from "@aether/core/registry";
@@ -220,7 +221,7 @@ async function wantedOf(reader: BackupReader, commit: string): Promise<ReadonlyM
   return reading(async () => {
     const wanted = new Map<string, string>();
     for await (const thing of reader.things(commit)) {
-      if (thing.noun === agents.name && isBoundAgent(thing.id, thing.wanted)) continue;
+      if ([agents.name, fencings.name].includes(thing.noun) && isBoundAgent(thing.id, thing.wanted)) continue;
       if (!nounsOfThePlace.includes(thing.noun)) wanted.set(`${thing.noun} ${thing.id}`, canonicalJson(thing.wanted));
     }
     return wanted;

@@ -9,7 +9,12 @@ type Event = FenceEvent | FencingEvent | PowerEvent;
 type Texts = { readonly [E in Event as E["type"]]: (event: E, by: string, at: number) => string };
 
 const delay = (until: number, at: number): string => (until > at ? `in ${Math.round((until - at) / 1_000)} s` : "now");
-const closures = { returned: "the node speaks again", replaced: "another box has its name", unneeded: "no work waits for it" };
+const closures = {
+  returned: "the node speaks again",
+  replaced: "another box has its name",
+  unneeded: "no work waits for it",
+  recovered: "it is from before a recovery",
+};
 
 const texts: Texts = {
   FenceRequested: ({ cause, because }, by) => `requested${cause === "operator" ? ` by ${by}` : ""}: ${because}`,
@@ -34,6 +39,7 @@ const texts: Texts = {
   PowerOrdered: ({ level, evidence }) => `switching by ${level}; until now: ${evidence}`,
   PowerObserved: ({ level, evidence }) => `observed by ${level}: ${evidence}`,
   PowerFailed: ({ evidence }) => `switching failed: ${evidence}`,
+  PowerSettled: () => "fences no longer wait for the switching",
   PowerForgotten: () => "the last request to switch it is forgotten",
 };
 

@@ -87,6 +87,10 @@ export const recoveriesMax = 16;
 export const keptEntryOf = ({ recoveries = [] }: ClusterRow, clusterId: string, index: number): boolean =>
   recoveries.some((recovery) => recovery.clusterId === clusterId && index <= recovery.upTo);
 
+/** Whether the entry was written before a recovery. What followed it may be lost. */
+export const isInherited = (world: World, index: number): boolean =>
+  index <= (theCluster(world)?.row.recoveries?.at(-1)?.upTo ?? -1);
+
 /** The one cluster row of a world, once there is one. */
 export function theCluster(world: World): Stored<ClusterRow> | undefined {
   for (const stored of world.all(clusters)) return stored;

@@ -8,10 +8,10 @@ const first = { v: 1, level: 3 } as const;
 
 export const Cause = Schema.Literals(["silence", "healing", "operator"]);
 export type Cause = typeof Cause.Type;
-export const Hold = Schema.Literals(["lock", "quorum", "maintenance", "stay", "pool"]);
+export const Hold = Schema.Literals(["lock", "quorum", "boot", "recovery", "maintenance", "stay", "pool"]);
 export type Hold = typeof Hold.Type;
 export const Prover = Schema.Literals([...LevelType.literals, "operator"]);
-export const Closure = Schema.Literals(["returned", "replaced", "unneeded"]);
+export const Closure = Schema.Literals(["returned", "replaced", "unneeded", "recovered"]);
 /** For people: who was asked, and what it said. It never holds a secret. */
 export const Evidence = diagnostic(500);
 

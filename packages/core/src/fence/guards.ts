@@ -2,6 +2,7 @@
 import { agents, type AgentRow } from "../agent/state.ts";
 import { isDrained } from "../agent/transitions.ts";
 import { fencings } from "../fencing/state.ts";
+import { currentGeneration, generations } from "../generation/state.ts";
 import type { Stored, World } from "../kernel/world.ts";
 import { mayVote } from "../node/quorum.ts";
 import { joinedMembers, members } from "../node/state.ts";
@@ -11,6 +12,12 @@ import type { Cause } from "./events.ts";
 import { isFencedOff, isProven, type FenceRow } from "./state.ts";
 
 type Held = FenceRow["hold"];
+
+/** By `node power`. The table is given by name, because that noun builds on this one. */
+export const isGoingDown = (world: World, node: string): boolean => world.countBy("power", "down", node) > 0;
+const isBooting = (world: World, node: string): boolean => world.countBy("power", "booting", node) > 0;
+
+const sum = (counts: ReadonlyMap<string, number>): number => [...counts.values()].reduce((a, b) => a + b, 0);
 
 /** For one state of the world: it counts the pools at most once. */
 export class Guards {
@@ -33,15 +40,23 @@ export class Guards {
     const voters = joinedMembers(this.#world).filter(mayVote);
     const left = voters.filter(
       ({ name, duty, contact }) =>
-        name !== node && duty !== "joining" && contact === "reachable" && !isFencedOff(this.#world, name),
+        name !== node &&
+        duty !== "joining" &&
+        contact === "reachable" &&
+        !isFencedOff(this.#world, name) &&
+        !isGoingDown(this.#world, name),
     );
     if (2 * left.length > voters.length) return null;
     return { hold: "quorum", evidence: `without it ${left.length} of ${voters.length} members are left, which is no quorum` };
   }
 
   #needsOperator(node: string): Held {
+    if (isBooting(this.#world, node)) return { hold: "boot", evidence: "an operator has just switched it on or reset it" };
     const agent = this.#world.get(agents, node)?.row;
     if (agent === undefined) return null;
+    const heardIn = this.#world.count(generations) === 0 ? undefined : agent.report?.stamp.epoch.generation;
+    if (heardIn !== undefined && heardIn !== currentGeneration(this.#world)?.generation)
+      return { hold: "recovery", evidence: "it has not spoken since the recovery, and may serve the cluster before" };
     if (isDrained(agent.duty)) return { hold: "maintenance", evidence: "it is being drained for maintenance" };
     const [staying] = this.#world.by(placements, "staying", node);
     if (staying !== undefined) return { hold: "stay", evidence: `it runs ${staying.row.workload}, which stays there` };
@@ -51,12 +66,16 @@ export class Guards {
   #pool(pool: string): Held {
     const { fenceGuardNodes, fenceGuardPercent } = rulesOf(this.#world, pool);
     this.#silent ??= this.#count(["suspected", "lost"].flatMap((contact) => this.#world.by(agents, "contact", contact)));
-    const silent = this.#silent.get(pool) ?? 0;
+    const [silent, silentHere] = [sum(this.#silent), this.#silent.get(pool) ?? 0];
     if (silent < fenceGuardNodes) return null;
     this.#all ??= this.#count(this.#world.by(agents, "standing", "active"));
-    const all = this.#all.get(pool) ?? 0;
-    if (100 * silent <= fenceGuardPercent * all) return null;
-    return { hold: "pool", evidence: `${silent} of ${all} nodes of pool ${pool} are silent, so the fault may be the network's` };
+    const held = (some: number, all: number, where: string): Held =>
+      100 * some <= fenceGuardPercent * all
+        ? null
+        : { hold: "pool", evidence: `${some} of ${all} nodes of ${where} are silent, so the fault may be the network's` };
+    const here = held(silentHere, this.#all.get(pool) ?? 0, `pool ${pool}`);
+    // A small pool never reaches the number alone.
+    return here === null || silentHere >= fenceGuardNodes ? here : held(silent, sum(this.#all), "the cluster");
   }
 
   #count(nodes: readonly Stored<AgentRow>[]): ReadonlyMap<string, number> {

@@ -56,6 +56,7 @@ const closureTexts = {
   returned: "the node speaks again",
   replaced: "another box has its name",
   unneeded: "no work waits for it any more",
+  recovered: "it is from before a recovery",
 };
 
 function attempt(world: World, node: string, { state, trying }: FenceRow): Progress {
@@ -78,6 +79,8 @@ function held(world: World, node: string, hold: Hold): Progress {
   const texts: Record<Hold, readonly [status: string, when: string, command: string]> = {
     lock: ["the node is locked", "to let it go on", `aether fence unlock ${node}`],
     quorum: ["no quorum would be left", `bring the other members back, or ${ifOff}`, confirm],
+    boot: ["the node has 10 minutes to boot", ...anyway],
+    recovery: ["the node has not spoken since the recovery", ...anyway],
     maintenance: ["the node is in maintenance", ...anyway],
     stay: ["the node runs a workload that stays", ...anyway],
     pool: [
@@ -87,7 +90,7 @@ function held(world: World, node: string, hold: Hold): Progress {
     ],
   };
   const [status, when, command] = texts[hold];
-  return byPerson("guard", `held: ${status}`, { when, command });
+  return { ...byPerson("guard", `held: ${status}`, { when, command }), needsPerson: hold !== "boot" };
 }
 
 const byItself = (waitsFor: Progress["waitsFor"], status: string): Progress => ({

@@ -1,5 +1,6 @@
 /** The steps of a fence that follow from the rows alone. */
 import { agents, isJudged, standingOf } from "../agent/state.ts";
+import { isInherited } from "../cluster/state.ts";
 import { isNode, levelsOf } from "../fencing/state.ts";
 import { instances } from "../instance/state.ts";
 import type { World } from "../kernel/world.ts";
@@ -76,6 +77,7 @@ function needsProof(world: World, node: string): boolean {
 
 function closureOf(world: World, node: string, row: FenceRow): typeof Closure.Type | null {
   const { state, cause, incarnation } = row;
+  if (isInherited(world, row.requested.index)) return "recovered";
   if (state === "proven" && incarnation !== null && world.countBy(placements, "movable", boxKey(node, incarnation)) > 0)
     return null;
   if (incarnation !== incarnationOf(world, node) || hasNewMachine(world, node, row)) return "replaced";

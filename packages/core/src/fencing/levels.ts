@@ -51,3 +51,15 @@ export type Level = typeof Level.Type;
 
 export const LevelType = Schema.Literals(["provider", "redfish", "ipmi", "outlet", "chassis", "lease"]);
 export const levelsMax = 8;
+
+/** The switches that a level names, spelled so that they can be compared. */
+export function addressesOf(one: Level): readonly string[] {
+  const plain = ({ url }: { readonly url: string }) =>
+    url
+      .toLowerCase()
+      .replace(/:443(?=\/|$)/, "")
+      .replace(/\/$/, "");
+  if (one.type === "ipmi") return [`${one.host.toLowerCase()} port ${one.port}`];
+  if (one.type === "outlet") return one.outlets.map(plain);
+  return one.type === "redfish" ? [plain(one)] : [];
+}

@@ -7,9 +7,12 @@ import { parseAddress } from "../kernel/address.ts";
 import type { Table, World } from "../kernel/world.ts";
 import { members } from "../node/state.ts";
 import type { Fencing, FencingEvent } from "./events.ts";
-import type { Level } from "./levels.ts";
+import { addressesOf, type Level } from "./levels.ts";
 
-export const fencings: Table<Fencing> = { name: "fencing" };
+export const fencings: Table<Fencing, "switch"> = {
+  name: "fencing",
+  indexes: { switch: ({ levels }) => [...new Set(levels?.flatMap(addressesOf))] },
+};
 
 export const evolveFencing = (_row: Fencing | undefined, event: FencingEvent): Fencing | undefined =>
   event.type === "FencingSet" ? event.fencing : undefined;

@@ -15,4 +15,5 @@ export const RequestPower = defineCommand({
 export const OrderPower = defineCommand({ ...member, type: "OrderPower", fields: { request: Index, ...reading } });
 export const RecordPower = defineCommand({ ...member, type: "RecordPower", fields: { request: Index, ...reading } });
 export const FailPower = defineCommand({ ...member, type: "FailPower", fields: { request: Index, evidence: Evidence } });
+export const SettlePower = defineCommand({ ...member, type: "SettlePower", fields: {} });
 export const ForgetPower = defineCommand({ ...member, type: "ForgetPower", fields: {} });

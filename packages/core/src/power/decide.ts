@@ -1,6 +1,7 @@
 /** When a node may be switched. The guards are checked at the request, and again before each order. */
+import { isInherited } from "../cluster/state.ts";
 import { Evidence } from "../fence/events.ts";
-import { Guards } from "../fence/guards.ts";
+import { Guards, isGoingDown } from "../fence/guards.ts";
 import { incarnationOf } from "../fence/review.ts";
 import { fences } from "../fence/state.ts";
 import { noSuchNode } from "../fencing/decide.ts";
@@ -9,21 +10,20 @@ import { reject, type Command, type Decide, type Decision, type Rejection } from
 import { truncated } from "../kernel/fields.ts";
 import type { World } from "../kernel/world.ts";
 import { joinedMembers, members } from "../node/state.ts";
-import { FailPower, ForgetPower, OrderPower, RecordPower, RequestPower } from "./commands.ts";
-import { PowerFailed, PowerForgotten, PowerObserved, PowerOrdered, PowerRequested, type Action } from "./events.ts";
+import { FailPower, ForgetPower, OrderPower, RecordPower, RequestPower, SettlePower } from "./commands.ts";
+import { PowerFailed, PowerForgotten, PowerObserved, PowerOrdered, PowerRequested, PowerSettled, type Action } from "./events.ts";
+import { settlesAt } from "./settling.ts";
 import { isPending, powers, switchesOf, type PowerRow } from "./state.ts";
 
 /** A request that an outage has delayed must not surprise anybody. */
 const validMinutes = 10;
-/** By then the rows show that a member is off. */
-const noticedMs = 30_000;
 
 export const powerRules = [
-  RequestPower.decidedBy((world, { id, action }, { at }) => {
+  RequestPower.decidedBy((world, { id, action }) => {
     const row = world.get(powers, id)?.row;
     if (row === undefined || !isPending(row))
       return (
-        refusalOf(world, id, action, at) ?? { events: [PowerRequested.of(id, { action, incarnation: incarnationOf(world, id) })] }
+        refusalOf(world, id, action) ?? { events: [PowerRequested.of(id, { action, incarnation: incarnationOf(world, id) })] }
       );
     return row.action === action
       ? { events: [] }
@@ -45,6 +45,10 @@ export const powerRules = [
     ofRequest((_world, _row, { id, level, evidence }) => ({ events: [PowerObserved.of(id, { level, evidence })] })),
   ),
   FailPower.decidedBy(ofRequest((_world, _row, { id, evidence }) => ({ events: [PowerFailed.of(id, { evidence })] }))),
+  SettlePower.decidedBy((world, { id }, { at }) => {
+    const row = world.get(powers, id)?.row;
+    return { events: row === undefined || at < settlesAt(world, id, row) ? [] : [PowerSettled.of(id, {})] };
+  }),
   ForgetPower.decidedBy((world, { id }) => {
     const row = world.get(powers, id)?.row;
     return { events: row === undefined || isPending(row) ? [] : [PowerForgotten.of(id, {})] };
@@ -55,11 +59,12 @@ function obstacleOf(world: World, node: string, row: PowerRow, now: number): str
   if (row.action === "reset" && row.state === "ordered")
     return "the reset was interrupted and may have happened, so it is not repeated";
   if (row.incarnation !== incarnationOf(world, node)) return "another box has its name now";
+  if (isInherited(world, row.requested.index)) return "the cluster has been recovered since the request";
   if (now > row.requested.at + validMinutes * 60_000) return `the request is older than ${validMinutes} minutes`;
-  return refusalOf(world, node, row.action, now)?.message;
+  return refusalOf(world, node, row.action)?.message;
 }
 
-function refusalOf(world: World, node: string, action: Action, now: number): Rejection | null {
+function refusalOf(world: World, node: string, action: Action): Rejection | null {
   if (!isNode(world, node)) return noSuchNode(node);
   const refusal = (why: string, hint: string) => reject("conflict", `node ${node} cannot be switched: ${why}`, hint);
   if (switchesOf(world, node).length === 0)
@@ -69,20 +74,13 @@ function refusalOf(world: World, node: string, action: Action, now: number): Rej
   if (action !== "off" && world.get(fences, node)?.row.state === "acting")
     return refusal("it is being fenced", `wait for the proof; see: aether fence show ${node}`);
   if (action === "on") return null;
-  if (held !== null) return refusal(held.evidence, "aether cluster status shows the members");
-  const other = world.get(members, node) === undefined ? undefined : memberGoingDown(world, node, now);
-  return other === undefined
-    ? null
-    : refusal(`member ${other} is being switched, so the quorum is in doubt`, "try again in half a minute");
+  const other = joinedMembers(world).find(
+    ({ name, contact }) => name !== node && contact === "reachable" && isGoingDown(world, name),
+  );
+  if (other !== undefined && world.get(members, node) !== undefined)
+    return refusal(`member ${other.name} is being switched, so the quorum is in doubt`, "try again in half a minute");
+  return held === null ? null : refusal(held.evidence, "aether cluster status shows the members");
 }
-
-/** The guard of the quorum still counts such a member as reachable. */
-const memberGoingDown = (world: World, except: string, now: number): string | undefined =>
-  joinedMembers(world).find(({ name, contact }) => {
-    const row = world.get(powers, name)?.row;
-    if (name === except || contact !== "reachable" || row === undefined || row.action === "on") return false;
-    return isPending(row) || (row.level !== null && now < row.since + noticedMs);
-  })?.name;
 
 function ofRequest<C extends Command & { readonly request: number }>(
   rule: (world: World, row: PowerRow, command: C, at: number) => Decision,

@@ -20,7 +20,8 @@ export const PowerRequested = defineEvent({
 export const PowerOrdered = defineEvent({ ...first, type: "PowerOrdered", fields: reading });
 export const PowerObserved = defineEvent({ ...first, type: "PowerObserved", fields: reading });
 export const PowerFailed = defineEvent({ ...first, type: "PowerFailed", fields: { evidence: Evidence } });
+export const PowerSettled = defineEvent({ ...first, type: "PowerSettled", fields: {} });
 export const PowerForgotten = defineEvent({ ...first, type: "PowerForgotten", fields: {} });
 
-export const powerEvents = [PowerRequested, PowerOrdered, PowerObserved, PowerFailed, PowerForgotten];
+export const powerEvents = [PowerRequested, PowerOrdered, PowerObserved, PowerFailed, PowerSettled, PowerForgotten];
 export type PowerEvent = EventOf<(typeof powerEvents)[number]>;

@@ -72,7 +72,7 @@ export const powerRoutes = routeGroup("power", "The power switches of nodes.", {
       const row = world.get(powers, name)?.row;
       if (row === undefined)
         return reject("not_found", `nobody has switched node ${name} within a day`, `see: aether history power/${name}`);
-      const { incarnation: _incarnation, ...shown } = row;
+      const { incarnation: _incarnation, settling: _settling, ...shown } = row;
       return { node: name, ...shown };
     },
   }),

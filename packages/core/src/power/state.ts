@@ -15,15 +15,21 @@ export interface PowerRow {
   readonly incarnation: number | null;
   readonly level: Level["type"] | null;
   readonly evidence: string;
+  /** An order may have gone out, and the node's contact does not show its end yet. */
+  readonly settling: boolean;
 }
 
 const keptMs = 86_400_000;
 
 export const isPending = ({ state }: PowerRow): boolean => state === "requested" || state === "ordered";
 
-export const powers: Table<PowerRow, "is"> = {
+export const powers: Table<PowerRow, "is" | "down" | "booting"> = {
   name: "power",
-  indexes: { is: (row) => (isPending(row) ? ["pending"] : []) },
+  indexes: {
+    is: (row) => (isPending(row) ? ["pending"] : row.settling ? ["settling"] : []),
+    down: (row, id) => ((isPending(row) || row.settling) && row.action !== "on" ? [id] : []),
+    booting: (row, id) => ((isPending(row) || row.settling) && row.action !== "off" ? [id] : []),
+  },
   due: (row) => (isPending(row) ? null : row.since + keptMs),
 };
 
@@ -45,16 +51,19 @@ export function evolvePower(
       incarnation,
       level: null,
       evidence: "",
+      settling: row?.settling ?? false,
     };
   }
   if (row === undefined) throw new Error(`${event.type} of power ${event.id}, which does not exist`);
   switch (event.type) {
     case "PowerOrdered":
-      return { ...row, state: "ordered", since: at, level: event.level, evidence: event.evidence };
+      return { ...row, state: "ordered", settling: true, since: at, level: event.level, evidence: event.evidence };
     case "PowerObserved":
       return { ...row, state: "done", since: at, level: event.level, evidence: event.evidence };
     case "PowerFailed":
       return { ...row, state: "failed", since: at, evidence: event.evidence };
+    case "PowerSettled":
+      return { ...row, settling: false };
     case "PowerForgotten":
       return undefined;
     default:

@@ -23,6 +23,7 @@ import type { Question, Reply } from "../sessions/questions.ts";
 import { BatchAnnouncement } from "./announcement.ts";
 import { Candidates } from "./candidates.ts";
 import { AuctionQueue, type Entry } from "./queue.ts";
+import { Stragglers } from "./stragglers.ts";
 
 export interface AuctionPorts {
   readonly timers: Pick<Clock, "now">;
@@ -50,6 +51,7 @@ class Scheduler implements Reconciler {
   readonly #world: World;
   readonly #candidates: Candidates;
   readonly #queue = new AuctionQueue();
+  readonly #stragglers = new Stragglers();
   /** Workloads to plan. */
   readonly #dirty = new Set<string>();
   /** Workloads whose command is in flight. They are planned again after it. */
@@ -71,6 +73,7 @@ class Scheduler implements Reconciler {
   reconcile(wakeup: Wakeup, now: number): readonly Command[] {
     if (this.#errors.length > 0) throw this.#errors.pop();
     this.#notice(wakeup);
+    this.#noticeReturns(wakeup, now);
     const evacuations = this.#evacuations();
     for (const [name, until] of this.#blocked) if (until <= now && this.#blocked.delete(name)) this.#dirty.add(name);
     this.#plan(now);
@@ -98,6 +101,15 @@ class Scheduler implements Reconciler {
     const nodes = [...changed(agents), ...changed(fences)].filter((name) => this.#candidates.refresh(name));
     for (const node of nodes) this.#markOn(node);
     if (nodes.length > 0 || changed(tenants).length > 0) this.#nodesChanged();
+  }
+
+  #noticeReturns(wakeup: Wakeup, now: number): void {
+    const nodes = wakeup.sweep ? Array.from(this.#world.all(agents), ({ id }) => id) : changedIds(wakeup, agents.name);
+    if (!this.#stragglers.notice(this.#world, nodes, now)) return;
+    // None is auctioned before it is planned again.
+    const queued = [...this.#queue.names()];
+    this.#mark(queued);
+    for (const name of queued) this.#queue.delete(name);
   }
 
   #nodesChanged(): void {
@@ -150,9 +162,10 @@ class Scheduler implements Reconciler {
       const { instances, events, vacancies, obstacles, againAt = Infinity } = planOf(this.#world, workload, now);
       planned += 1 + instances.length;
       if (instances.length > largeInstances) this.#paused.set(name, time + instances.length * pauseMsPerInstance);
-      this.#queue.put(workload, vacancies);
-      if (obstacles.length > 0 || againAt < Infinity)
-        this.#blocked.set(name, Math.min(againAt, ...obstacles.map(({ until = Infinity }) => until)));
+      const waitsUntil = this.#stragglers.waitOf(vacancies, now) ?? Infinity;
+      this.#queue.put(workload, waitsUntil < Infinity ? [] : vacancies);
+      if (obstacles.length > 0 || Math.min(againAt, waitsUntil) < Infinity)
+        this.#blocked.set(name, Math.min(againAt, waitsUntil, ...obstacles.map(({ until = Infinity }) => until)));
       if (events.length > 0) void this.#reconcileWorkload(name, now);
     }
   }

@@ -7,7 +7,7 @@ import { review, startOf } from "@aether/core/fence/review";
 import { fences } from "@aether/core/fence/state";
 import type { Step } from "@aether/core/fence/steps";
 import { fenceStates } from "@aether/core/fence/transitions";
-import { fencings } from "@aether/core/fencing/state";
+import { fencings, levelsOf } from "@aether/core/fencing/state";
 import { instances } from "@aether/core/instance/state";
 import type { Command } from "@aether/core/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
@@ -15,24 +15,28 @@ import { failpoints } from "@aether/core/kernel/failpoint";
 import { members } from "@aether/core/node/state";
 import { placements } from "@aether/core/placement/state";
 import { pools } from "@aether/core/pool/state";
+import { powers } from "@aether/core/power/state";
 import type { ControllerContext, NodeController, Reconciler } from "../runner/controller.ts";
 import { LevelRun, type FencePorts } from "./level-run.ts";
 
 /** Switches in use at a time. */
 const switchesMax = 64;
+/** In one pass. The guard of the pool reads every agent for each start. */
+const startsMax = 8;
 const newLeaderMs = suspectedMs + beatMs;
 /** A guard depends on other nodes, so any change concerns all open fences. Many of them are reviewed less often. */
 const pauseMsPerFence = 2;
 
 export const fenceController = (ports: FencePorts): NodeController => ({
   name: "fences",
-  watches: [fences, fencings, agents, members, instances, placements, pools].map(({ name }) => name),
+  watches: [fences, fencings, agents, members, instances, placements, pools, powers].map(({ name }) => name),
   gapMs: 100,
   start: (context) => new Fencer(context, ports),
 });
 
 interface Running {
   readonly abort: AbortController;
+  readonly usesSwitch: boolean;
   step?: Step | undefined;
   done?: Promise<void>;
 }
@@ -42,6 +46,8 @@ class Fencer implements Reconciler {
   readonly #p: FencePorts;
   readonly #startsAt: number;
   readonly #running = new Map<string, Running>();
+  /** Nodes whose level is due, the longest waiting first, and whether it uses a switch. */
+  readonly #due = new Map<string, boolean>();
   #allAt = -Infinity;
 
   constructor(context: ControllerContext, ports: FencePorts) {
@@ -55,6 +61,8 @@ class Fencer implements Reconciler {
       if (review(world, guards, node, now) === null) this.#act(node, now);
       else behind.push(node);
     }
+    for (const node of behind) this.#due.delete(node);
+    this.#startDue();
     return behind.flatMap((node, at) =>
       at % reviewedMax === 0 ? ReviewFences.of(node, { names: behind.slice(at, at + reviewedMax) }) : [],
     );
@@ -92,11 +100,21 @@ class Fencer implements Reconciler {
     if (running !== undefined || row === undefined) return;
     const isUrgent = row.cause === "operator" || row.state === "acting";
     const waitMs = Math.max(startOf(world, node, row) - now, isUrgent ? 0 : this.#startsAt - this.#p.timers.now());
-    if (waitMs > 0) return wakeIn(waitMs);
-    if ([...this.#running.values()].filter(({ step }) => step === undefined || "power" in step).length >= switchesMax) return;
-    const started: Running = { abort: new AbortController() };
-    this.#running.set(node, started);
-    started.done = this.#run(node, started);
+    if (waitMs <= 0) return void this.#due.set(node, (levelsOf(world, node)[row.position]?.type ?? "lease") !== "lease");
+    this.#due.delete(node);
+    wakeIn(waitMs);
+  }
+
+  #startDue(): void {
+    let [starts, switches] = [0, [...this.#running.values()].filter(({ usesSwitch }) => usesSwitch).length];
+    for (const [node, usesSwitch] of this.#due) {
+      if (usesSwitch && switches++ >= switchesMax) continue;
+      if (starts++ === startsMax) return this.#context.wake();
+      const started: Running = { abort: new AbortController(), usesSwitch };
+      this.#due.delete(node);
+      this.#running.set(node, started);
+      started.done = this.#run(node, started);
+    }
   }
 
   async #run(node: string, running: Running): Promise<void> {

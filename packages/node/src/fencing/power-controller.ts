@@ -1,6 +1,9 @@
 /** The leader's controller of `aether node power`: tries the node's switches in order, until one reads as it should. */
+import { agents } from "@aether/core/agent/state";
 import type { PowerLevel } from "@aether/core/fencing/levels";
-import { FailPower, ForgetPower, OrderPower, RecordPower } from "@aether/core/power/commands";
+import { members } from "@aether/core/node/state";
+import { FailPower, ForgetPower, OrderPower, RecordPower, SettlePower } from "@aether/core/power/commands";
+import { settlesAt } from "@aether/core/power/settling";
 import { powers, switchesOf, type PowerRow } from "@aether/core/power/state";
 import type { ControllerContext, NodeController } from "../runner/controller.ts";
 import { passesBarrier, type FencePorts } from "./level-run.ts";
@@ -19,12 +22,12 @@ const [switchesMax, handOversMax] = [16, 5];
 
 export const powerController = (ports: PowerPorts): NodeController => ({
   name: "power",
-  watches: [powers.name],
+  watches: [powers.name, agents.name, members.name],
   gapMs: 100,
   start: (context) => {
     const running = new Map<string, PowerRun>();
     return {
-      reconcile: ({ due }) => {
+      reconcile: ({ due }, now) => {
         for (const { id, row } of context.world.by(powers, "is", "pending")) {
           if (running.has(id) || running.size >= switchesMax) continue;
           const run = new PowerRun({ ...ports, ...context }, id, row);
@@ -34,7 +37,13 @@ export const powerController = (ports: PowerPorts): NodeController => ({
             context.wake();
           });
         }
-        return due.map(({ id }) => ForgetPower.of(id, {}));
+        const settled = context.world.by(powers, "is", "settling").flatMap(({ id, row }) => {
+          const waitMs = settlesAt(context.world, id, row) - now;
+          if (waitMs <= 0) return SettlePower.of(id, {});
+          context.wakeIn(waitMs);
+          return [];
+        });
+        return [...settled, ...due.filter(({ noun }) => noun === powers.name).map(({ id }) => ForgetPower.of(id, {}))];
       },
       stop: async () => void (await Promise.all(Array.from(running.values(), (run) => run.stop()))),
     };

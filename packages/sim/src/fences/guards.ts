@@ -3,6 +3,7 @@ import { agents, type AgentRow } from "@aether/core/agent/state";
 import type { Hold } from "@aether/core/fence/events";
 import { fences } from "@aether/core/fence/state";
 import { fencings } from "@aether/core/fencing/state";
+import { currentGeneration } from "@aether/core/generation/state";
 import type { World } from "@aether/core/kernel/world";
 import { members } from "@aether/core/node/state";
 import { defaultPool, pools } from "@aether/core/pool/state";
@@ -14,9 +15,13 @@ export const isSilent = (row: AgentRow | undefined): boolean => row?.contact ===
 export function holdsOf(rows: World, node: string): readonly Hold[] {
   const isAutomatic = rows.get(fences, node)?.row.cause !== "operator";
   const duty = rows.get(agents, node)?.row.duty;
+  const heardIn = rows.get(agents, node)?.row.report?.stamp.epoch.generation;
   const stands: Record<Hold, boolean> = {
     lock: (rows.get(fencings, node)?.row.lock ?? null) !== null,
     quorum: rows.get(members, node) !== undefined && !hasQuorumWithout(rows, node),
+    // No simulated operator uses `node power`.
+    boot: false,
+    recovery: isAutomatic && heardIn !== undefined && heardIn !== currentGeneration(rows)?.generation,
     maintenance: isAutomatic && (duty === "draining" || duty === "decommissioned"),
     stay: isAutomatic && placed(rows, { node, stay: true, ...wanted }).length > 0,
     pool: isAutomatic && isMassSilence(rows),

@@ -14,7 +14,7 @@ import { holdsOf, isSilent, strandedOn } from "./guards.ts";
 import { bmcOf } from "./switches.ts";
 
 const because = { because: "simulated" };
-const [deadBmc, byWatchdog] = [bmcOf({ label: "nobody" }), { type: "lease", by: "watchdog" } as const];
+const byWatchdog = { type: "lease", by: "watchdog" } as const;
 
 export class FenceOperator {
   readonly #scene: Scene;
@@ -48,7 +48,7 @@ export class FenceOperator {
   declareLevels(node: string): void {
     const [{ cluster }, machine] = [this.#scene, this.#machineOf(node)];
     if (machine === undefined) return;
-    const bmc = bmcOf(machine.box);
+    const [bmc, deadBmc] = [bmcOf(machine.box), bmcOf({ label: `nobody-${node}` })];
     const choices: readonly (readonly Level[] | null)[] = [
       [bmc],
       [deadBmc, bmc],
@@ -101,7 +101,7 @@ export class FenceOperator {
     const [declared, agent] = [rows.get(fencings, node)?.row, rows.get(agents, node)?.row];
     const hasWatchdog = machine.watchdog?.virtual === false && agent?.report !== null && agent?.vacated === false;
     const levels = (declared?.key === machine.box.key ? declared.levels : null) ?? [byWatchdog];
-    return levels.some((level) => (level.type === "redfish" ? level.url !== deadBmc.url : hasWatchdog));
+    return levels.some((level) => (level.type === "redfish" ? level.url === bmcOf(machine.box).url : hasWatchdog));
   }
 
   #stateOf(node: string): string {

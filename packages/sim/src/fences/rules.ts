@@ -71,7 +71,7 @@ export class FenceRules {
   #closedUnproven(node: string): void {
     const { rows } = this.#scene;
     const [fence, agent] = [rows.get(fences, node)?.row, rows.get(agents, node)?.row];
-    if (fence?.incarnation !== (agent?.incarnation ?? null)) return;
+    if (fence?.incarnation !== (agent?.incarnation ?? null) || fence.closed === "recovered") return;
     const isNeeded = fence.cause === "operator" || (isSilent(agent) && strandedOn(rows, node).length > 0);
     hold(!isNeeded, "no fence is dropped", () => `that of ${node} closes as ${fence.closed}`);
   }

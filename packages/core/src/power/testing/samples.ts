@@ -5,5 +5,6 @@ export const samples = [
   events.PowerOrdered.of("box7", { level: "redfish", evidence: "PowerState is Off" }),
   events.PowerObserved.of("box7", { level: "redfish", evidence: "PowerState is On" }),
   events.PowerFailed.of("box7", { evidence: "redfish: the BMC does not answer" }),
+  events.PowerSettled.of("box7", {}),
   events.PowerForgotten.of("box7", {}),
 ];

@@ -1,9 +1,10 @@
-/** The market of auctions with the controller of fences, and a switch for each node. */
+/** The market of auctions with the controllers of fences and power, and a switch for each node. */
 import { fences } from "@aether/core/fence/state";
 import { Market } from "../../auctions/testing/market.ts";
 import { makeLog } from "../../process/log.ts";
 import { Runner } from "../../runner/runner.ts";
 import { fenceController } from "../controller.ts";
+import { powerController } from "../power-controller.ts";
 import type { PowerSwitch } from "../power-switch.ts";
 
 export const bmc = { type: "redfish", url: "https://bmc.example.org", user: "aether", password: "${secrets:bmc}" } as const;
@@ -21,9 +22,13 @@ export class Rack extends Market {
     const rack = new Rack("a1");
     await rack.run("db", {}, { singleton: true });
     for (let n = 2; n <= nodes; n++) rack.join(`a${n}`);
-    for (let n = 1; n <= nodes; n++) rack.must("SetFenceLevels", `a${n}`, { levels: [bmc] });
+    for (let n = 1; n <= nodes; n++) rack.wire(`a${n}`);
     await rack.pass(20_000);
     return rack;
+  }
+
+  wire(node: string): void {
+    this.must("SetFenceLevels", node, { levels: [{ ...bmc, url: `https://${node}.example.org` }] });
   }
 
   fence(node = "a1") {
@@ -41,16 +46,18 @@ export class Rack extends Market {
 
   #lead(): Runner {
     const { store, clock } = this;
-    const controller = fenceController({
+    const ports = {
+      node: "n1",
+      handOver: () => Promise.resolve(),
       timers: clock,
       gateway: { barrier: () => Promise.resolve(this.world.index) },
-      openSwitch: (node) => Promise.resolve({ ...this.#switchOf(node), ...this.faults }),
-    });
+      openSwitch: (node: string) => Promise.resolve({ ...this.#switchOf(node), ...this.faults }),
+    };
     const log = makeLog(
       (line) => this.logged.push(line),
       () => new Date(0),
     );
-    return new Runner([controller], { node: "n1", store, timers: clock, clock, log });
+    return new Runner([fenceController(ports), powerController(ports)], { node: "n1", store, timers: clock, clock, log });
   }
 
   #switchOf(node: string): PowerSwitch {
@@ -59,7 +66,8 @@ export class Rack extends Market {
       read: () => Promise.resolve(this.off.has(node) ? { power: "off", evidence: "Off" } : { power: "on", evidence: "On" }),
       set: (action) => {
         this.orders.push(`${node} ${action}`);
-        this.off.add(node);
+        if (action === "off") this.off.add(node);
+        else this.off.delete(node);
         return Promise.resolve();
       },
       close: () => Promise.resolve(void (this.openSwitches -= 1)),
