@@ -380,3 +380,11 @@ describe("a singleton", () => {
     expect(node.starts).toEqual([]);
   });
 });
+
+it("new work waits for the room of a fenced placement that still runs", async () => {
+  await node.show(placed({}));
+  await node.show({ "placement/a": { wanted: "ended" }, "placement/b": placed({})["placement/a"] });
+  expect([node.runs("a"), node.runs("b")]).toEqual([true, false]);
+  await pass(60_000);
+  expect([node.runs("a"), node.runs("b")]).toEqual([false, true]);
+});

@@ -6,7 +6,7 @@ import { needsLease } from "@aether/core/workload-spec/lease";
 import type { Orders, Work } from "../ports.ts";
 import type { Task } from "../runtime/runtime.ts";
 import type { StoredWork, TaskRecord, WorkPorts } from "./ports.ts";
-import { newRecord, reasonOf } from "./record.ts";
+import { isLaunched, newRecord, reasonOf } from "./record.ts";
 import { Slots } from "./slots.ts";
 import { retryMs, TaskRunner, type Supervision, type Wanted } from "./task-runner.ts";
 import { placementsOf, volumeIdsOf, volumesOf } from "./view.ts";
@@ -22,6 +22,8 @@ export class Supervisor implements Work {
   #orders: Orders | null = null;
   #placements: ReadonlyMap<string, PlacementView> = new Map();
   #volumes: ReadonlyMap<string, VolumeOrder> = new Map();
+  /** They run, although a fence has ended their placements and so given their room away. */
+  #fenced: readonly TaskRunner[] = [];
   #leaseUntil: number;
   /** Without the stored lease: the node may have been fenced since that was given. */
   #ownLeaseUntil = 0;
@@ -70,6 +72,9 @@ export class Supervisor implements Work {
       const health = placement.template.health === undefined ? "unchecked" : "unknown";
       this.#runners.set(id, new TaskRunner(this.#p, this.#supervision, newRecord(id, { run: placement.run, health })));
     }
+    this.#fenced = [...this.#runners.values()].filter(
+      ({ record }) => isLaunched(record) && this.#placements.get(record.id)?.wanted === "ended",
+    );
     this.#takeLease(orders.leaseUntil);
     this.#wakeAll();
     this.#deleteVolumes();
@@ -125,6 +130,7 @@ export class Supervisor implements Work {
 
   #isBlocked(id: string, assignment: Assignment): boolean {
     const { workload, slot, template } = assignment;
+    if (this.recordOf(id)?.report.phase === "starting" && this.#fenced.some(({ record }) => isLaunched(record))) return true;
     if (!template.singleton && template.volumes.length === 0) return false;
     const isEarlier = (task: Task): boolean =>
       task.id !== id && task.workload === workload && task.slot === slot && typeof this.#wanted(task.id) === "string";
