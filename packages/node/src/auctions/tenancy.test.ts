@@ -73,10 +73,12 @@ describe("a tenant's people", () => {
     const ids: Record<string, string> = { workload: "web", volume: "web.0.data", artifact: digest };
     const answers = registry.nouns.flatMap(({ name, commands }) =>
       commands.flatMap(({ type, tenants }) =>
-        tenants === undefined || type === "DeclareWorkload" ? [] : ask(type, ids[name]!).split(":")[0],
+        tenants === undefined || type === "DeclareWorkload"
+          ? []
+          : ask(type, ids[name]!, type === "PromoteVolume" ? { maxLossMs: 0 } : {}).split(":")[0],
       ),
     );
-    expect(answers).toEqual(Array.from({ length: 7 }, () => "not_found"));
+    expect(answers).toEqual(Array.from({ length: 8 }, () => "not_found"));
     expect(declare()).toBe("conflict: the name web is taken");
   });
 
