@@ -26,6 +26,7 @@ describe("beside the table of the status", () => {
       "n2 GETS NO ENTRIES: n1 hears it and cannot connect to it at 127.0.0.1:7402 (connect ECONNREFUSED 127.0.0.1:7402)\n",
     );
     expect(renderNotes({ leader: "n1", members: [member("n1"), member("n2")] }, plain)).toBe("");
+    expect(renderNotes({ leader: "n1", members: [member("n2", { unreached, state: "ended by itself" })] }, plain)).toBe("");
   });
 
   it("stands how far the log's time is ahead, and whose clock is wrong by how much", () => {

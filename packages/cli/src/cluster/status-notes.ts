@@ -4,11 +4,14 @@ import type { Shell } from "../shell/shell.ts";
 import { humanDuration } from "../shell/table.ts";
 import type { ClusterView } from "../members/members.ts";
 
+/** The leader has heard such a member a moment ago, but its address is not at fault. */
+const endedStates = new Set<string | null>(["ended by itself", "stopped"]);
+
 /** Lines with their ends, or "". */
 export function renderNotes(view: Pick<ClusterView, "leader" | "members" | "clocks">, paint: Shell["paint"]): string {
   const { leader, members, clocks } = view;
-  const unreached = members.flatMap(({ name, unreached: cut }) =>
-    cut === undefined
+  const unreached = members.flatMap(({ name, state, unreached: cut }) =>
+    cut === undefined || endedStates.has(state)
       ? []
       : [`${name} GETS NO ENTRIES: ${leader} hears it and cannot connect to it at ${cut.address} (${cut.why})`],
   );

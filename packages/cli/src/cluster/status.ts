@@ -19,6 +19,7 @@ import { findExpiring, renderExpiring, type Expiring } from "./expiring.ts";
 import { keepEndpoints } from "./keep-endpoints.ts";
 import { ownTenant } from "../identity/person.ts";
 import { viewCluster, type ClusterView, type MemberView } from "../members/members.ts";
+import { findPromotions, renderPromotions, type Promotion } from "./promotions-text.ts";
 import { renderNotes } from "./status-notes.ts";
 import { readUpgrade, renderUpgrade, runningId, upgradeStatus, type UpgradeStatus } from "./versions.ts";
 import { countWorkloads, renderWorkloads, type WorkloadCounts } from "./workloads-text.ts";
@@ -41,6 +42,7 @@ export type StatusView = ClusterView & {
   readonly expiring?: readonly Expiring[];
   readonly workloads?: WorkloadCounts;
   readonly fences?: readonly FenceShown[];
+  readonly promotions?: readonly Promotion[];
   readonly fleet?: InstancesAnswer | null;
 };
 
@@ -73,12 +75,15 @@ async function look(call: Invocation, shell: Shell): Promise<StatusView> {
     await keepEndpoints(shell, connection.context, view.members);
     const isInCloud = view.members.some(({ machine }) => machine !== undefined);
     const expiring = await findExpiring(connection, shell.home, view.members);
+    const isShort = workloads?.["waiting"] !== undefined || workloads?.["degraded"] !== undefined;
+    const promotions = isShort ? await findPromotions(connection.api, askMs) : [];
     return {
       ...view,
       backup,
       upgrade: upgradeStatus(view, upgrade),
       ...(workloads && { workloads }),
       ...(fences !== null && fences.items.length > 0 && { fences: fences.items }),
+      ...(promotions.length > 0 && { promotions }),
       ...(expiring.length === 0 ? {} : { expiring }),
       ...(isInCloud ? { fleet: await fleetOf(connection) } : {}),
     };
@@ -149,7 +154,8 @@ export function renderStatus(view: StatusView, shell: Pick<Shell, "paint" | "col
     `cluster ${paint("bold", view.name)}   leader ${leader}   term ${view.term}   index ${view.index}${version}\n`,
     `${health}   ${agreement}\n`,
     `${view.backup === null ? "" : renderBackups(view.backup, Date.now(), paint)}${renderAgents(view, paint)}`,
-    `${renderWorkloads(view.workloads, paint)}${renderFences(view.fences ?? [], paint)}\n`,
+    `${renderWorkloads(view.workloads, paint)}${renderFences(view.fences ?? [], paint)}`,
+    `${renderPromotions(view.promotions ?? [], paint)}\n`,
     view.fleet === null || view.fleet === undefined ? "" : renderFleet(view.fleet, Date.now(), paint),
     renderUpgrade(view.upgrade ?? null),
     renderNotes(view, paint),

@@ -43,7 +43,7 @@ export const fenceCommands: readonly CommandSpec[] = [
     examples: [{ line: "aether fence list --watch", about: "until Ctrl-C" }],
     args: [],
     flags: [
-      { name: "closed", kind: "switch", about: "include closed ones" },
+      { name: "closed", kind: "switch", about: "include closed ones, and proven ones of nodes that have left" },
       { name: "watch", short: "w", kind: "switch", about: "keep showing changes" },
       stale,
     ],
@@ -96,7 +96,9 @@ export const fenceCommands: readonly CommandSpec[] = [
   {
     path: ["fence", "levels"],
     summary: "Show or declare how a node is fenced, and test each level",
-    about: "The test only reads. FILE has one [[levels]] table for each level, in order;\ndocs/fencing.md has the keys.",
+    about:
+      "The test only reads. FILE has one [[levels]] table for each level, in order;\n" +
+      "docs/fencing.md has the keys. With NODE alone, a failed test is exit code 1.",
     examples: [
       { line: "aether fence levels box7", about: "does its BMC answer?" },
       { line: "aether fence levels box7 box7.toml", about: "declare them" },

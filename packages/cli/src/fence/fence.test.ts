@@ -15,6 +15,7 @@ import { parseCommandLine } from "../shell/parse.ts";
 import { painter, type Shell } from "../shell/shell.ts";
 import { confirmOff } from "./confirm.ts";
 import { fenceHeld } from "./fence.ts";
+import { requireUsable } from "./levels.ts";
 import { levelsFacts, renderFences } from "./text.ts";
 
 const typed = (line: string) => (parseCommandLine(line.split(" "), commands, groups) as { call: Invocation }).call;
@@ -145,6 +146,28 @@ describe("a fence", () => {
     ]);
     expect(site.printed).toContain("a2 is left out");
   });
+});
+
+it("a cancelled fence keeps the reason of its request", async () => {
+  const site = await Site.start();
+  await site.turn("lost", "a1");
+  site.must("CancelFence", "a1", { because: "wrong node" });
+  expect(site.fence("a1")).toMatchObject({ state: "cancelled", because: "it is silent" });
+});
+
+it("the fence of a node that has left is listed only until its proof", async () => {
+  const site = await Site.start();
+  await site.turn("lost", "a1");
+  await site.order("ShutDownAgent", "a1", { force: true, reason: "gone" });
+  expect(site.status).toContain("fences: a1");
+  site.must("ConfirmFence", "a1", { because: "scrapped" });
+  expect([site.status, site.fence("a1").status]).toEqual(["", "proven by operator; the node has left"]);
+});
+
+it("a test of levels passes only when each is usable", () => {
+  expect(() => requireUsable("a1", [{ usable: true }])).not.toThrow();
+  expect(() => requireUsable("a1", [{ usable: true }, { usable: false }])).toThrow("not every level");
+  expect(() => requireUsable("a1", null)).toThrow("not every level");
 });
 
 it("a member that has left no longer counts as speaking", () => {

@@ -8,6 +8,7 @@ import type { Invocation, Run } from "../shell/command.ts";
 import { confirmByName } from "../shell/confirm.ts";
 import { counted } from "../shell/counted.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
+import { untilInterrupted } from "../shell/interrupt.ts";
 import { printable } from "../shell/printable.ts";
 import { follow } from "../shell/progress.ts";
 import { printResult } from "../shell/result.ts";
@@ -89,7 +90,7 @@ async function followFence(api: Api, node: string, index: number, call: Invocati
     hint: `the fence goes on; see: aether fence show ${node}`,
     say: (text: string) => void (shell.errIsTerminal && progress.say(text)),
   };
-  const fence = await waitFor(waiting, () => probe().catch(waitOutOutage));
+  const fence = await untilInterrupted(shell, () => waitFor(waiting, () => probe().catch(waitOutOutage)), waiting.hint);
   progress.end();
   return fence;
 }

@@ -4,7 +4,7 @@ import type { LevelsShown } from "@aether/core/fence/shapes";
 import type { Level } from "@aether/core/fencing/levels";
 import type { PowerStatus } from "@aether/core/power/routes";
 import type { Run } from "../shell/command.ts";
-import { Failure, usage } from "../shell/failure.ts";
+import { exit, Failure, usage } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
 import type { Paint } from "../shell/shell.ts";
@@ -18,8 +18,8 @@ export const run: Run = async (call, shell) => {
     throw usage("give either FILE or --default", "see: aether fence levels --help");
   const levels = file === undefined ? null : await (await import("./levels-file.ts")).readLevelsFile(file);
   return withNode(call, shell, async (api, node) => {
-    if (levels !== null || call.switched("default"))
-      await api.call("PUT", apiPaths.fences.setLevels(node), { body: { levels }, idempotencyKey: randomUUID() });
+    const declares = levels !== null || call.switched("default");
+    if (declares) await api.call("PUT", apiPaths.fences.setLevels(node), { body: { levels }, idempotencyKey: randomUUID() });
     const shown = await readLevels(api, node);
     const status = await readPower(api, node).catch((error: unknown) => {
       if (!(error instanceof Failure)) throw error;
@@ -28,8 +28,19 @@ export const run: Run = async (call, shell) => {
     });
     const { readBy = null, readings = null } = status ?? {};
     printResult(call, shell, { ...shown, readBy, readings }, render(shown, status, shell.paint));
+    if (!declares) requireUsable(node, readings);
   });
 };
+
+/** Null: they were not read. */
+export function requireUsable(node: string, readings: readonly { readonly usable: boolean }[] | null): void {
+  if (readings?.every(({ usable }) => usable) === true) return;
+  throw new Failure(
+    exit.failed,
+    `not every level of ${node} has passed the test`,
+    `mend the cause above, then: aether fence levels ${node}`,
+  );
+}
 
 function render(shown: LevelsShown, status: PowerStatus | null, paint: Paint): string {
   const { levels, locked } = levelsFacts(shown);

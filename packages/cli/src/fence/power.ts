@@ -8,6 +8,7 @@ import { confirmByName } from "../shell/confirm.ts";
 import { counted } from "../shell/counted.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";
+import { untilInterrupted } from "../shell/interrupt.ts";
 import { printable } from "../shell/printable.ts";
 import { follow } from "../shell/progress.ts";
 import { printResult } from "../shell/result.ts";
@@ -77,7 +78,7 @@ async function switchNode(api: Api, node: string, action: Action, call: Invocati
     hint: `the request stands; ${hint}`,
     say: (text: string) => progress.say(text),
   };
-  const done = await waitFor(waiting, () => probe().catch(waitOutOutage));
+  const done = await untilInterrupted(shell, () => waitFor(waiting, () => probe().catch(waitOutOutage)), waiting.hint);
   progress.end();
   printResult(call, shell, done, `${node} is ${action} (${done.level}: ${printable(done.evidence)})`);
 }

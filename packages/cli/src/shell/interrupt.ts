@@ -2,9 +2,13 @@ import { exit } from "./failure.ts";
 import type { Shell } from "./shell.ts";
 
 /** For work that Ctrl-C leaves halfway without harm. */
-export async function untilInterrupted<A>(shell: Shell, work: () => Promise<A>): Promise<A> {
+export async function untilInterrupted<A>(
+  shell: Shell,
+  work: () => Promise<A>,
+  next = "run the same command again, it goes on",
+): Promise<A> {
   const onInterrupt = (): void => {
-    shell.err("\ninterrupted: run the same command again, it goes on\n");
+    shell.err(`\ninterrupted: ${next}\n`);
     process.exit(exit.interrupted);
   };
   process.prependOnceListener("SIGINT", onInterrupt).prependOnceListener("SIGTERM", onInterrupt);

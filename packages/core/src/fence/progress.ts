@@ -2,6 +2,7 @@
 import { agents } from "../agent/state.ts";
 import { levelsOf } from "../fencing/state.ts";
 import type { World } from "../kernel/world.ts";
+import { members } from "../node/state.ts";
 import { poolOf } from "../pool/state.ts";
 import type { Hold } from "./events.ts";
 import { contactOf, incarnationOf } from "./review.ts";
@@ -12,11 +13,12 @@ export function progressOf(world: World, node: string): Progress {
   const row = world.get(fences, node)?.row;
   if (row === undefined || row.state === "closed") return byItself(null, closureTexts[row?.closed ?? "never"]);
   if (row.proof !== null) {
+    if (hasLeft(world, node)) return byItself(null, `proven by ${row.proof.by}; the node has left`);
     const canSwitch = levelsOf(world, node).some(({ type }) => type !== "lease");
     const next = canSwitch ? { when: "to bring it back", command: `aether node power ${node} on` } : null;
-    return { ...byItself("return", `proven by ${row.proof.by}; closes when the node is back`), next };
+    return { ...byItself("return", `proven by ${row.proof.by}; closes when it is back`), next };
   }
-  if (row.state === "cancelled") return byPerson("statement", "an operator has cancelled it", statement(node));
+  if (row.state === "cancelled") return byPerson("statement", "cancelled by an operator", statement(node));
   if (row.hold !== null) return held(world, node, row.hold.hold);
   if (row.state === "requested") return byItself("delay", "waits for its first level to start");
   const progress = attempt(world, node, row);
@@ -25,6 +27,9 @@ export function progressOf(world: World, node: string): Progress {
   const cancel = { when: "the node still speaks; to give up", command: `aether fence cancel ${node} --because TEXT` };
   return { ...progress, needsPerson: true, next: contactOf(world, node) === "reachable" ? cancel : statement(node) };
 }
+
+export const hasLeft = (world: World, node: string): boolean =>
+  world.get(agents, node)?.row.left !== false && world.get(members, node)?.row.left !== false;
 
 export const strandedProgress = (node: string, isEarlier: boolean): Progress =>
   byPerson("statement", `nothing proves ${isEarlier ? "an earlier box of this name" : "the box"} off`, statement(node));

@@ -3,7 +3,7 @@ import { agents, isGone } from "../agent/state.ts";
 import { declaredLevels, fencings, levelsOf } from "../fencing/state.ts";
 import type { World } from "../kernel/world.ts";
 import { endsByFence, placements, type PlacementRow } from "../placement/state.ts";
-import { poolOfNode, progressOf, strandedProgress } from "./progress.ts";
+import { hasLeft, poolOfNode, progressOf, strandedProgress } from "./progress.ts";
 import { contactOf, incarnationOf, startOf } from "./review.ts";
 import type { FenceShown, LevelsShown } from "./shapes.ts";
 import { fences } from "./state.ts";
@@ -69,7 +69,11 @@ export function showLevels(world: World, node: string): LevelsShown {
 /** Its fence is open, or singletons wait for a statement. */
 export const isUnsettled = (world: World, node: string): boolean => isOpen(world, node) || strandedOn(world, node).length > 0;
 
-const isOpen = (world: World, node: string): boolean => (world.get(fences, node)?.row.state ?? "closed") !== "closed";
+/** The proof of a node that has left is kept, but waits for nothing. */
+function isOpen(world: World, node: string): boolean {
+  const state = world.get(fences, node)?.row.state ?? "closed";
+  return state !== "closed" && !(state === "proven" && hasLeft(world, node));
+}
 
 const exclusiveOn = (world: World, node: string): readonly PlacementRow[] =>
   world.by(placements, "exclusive", node).map(({ row }) => row);

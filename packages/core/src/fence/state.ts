@@ -98,7 +98,7 @@ export function evolveFence(
     case "FenceProven":
       return { ...row, ...untried, proof: { by: event.by, evidence: event.evidence, at } };
     case "FenceCancelled":
-      return { ...row, ...untried, because: event.because };
+      return { ...row, ...untried };
     case "FenceClosed":
       return { ...row, ...untried, closed: event.why };
     case "FenceForgotten":
