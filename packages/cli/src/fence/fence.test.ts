@@ -15,7 +15,7 @@ import { parseCommandLine } from "../shell/parse.ts";
 import { painter, type Shell } from "../shell/shell.ts";
 import { confirmOff } from "./confirm.ts";
 import { fenceHeld } from "./fence.ts";
-import { requireUsable } from "./levels.ts";
+import { requireUsable, wrongSwitches } from "./levels.ts";
 import { levelsFacts, renderFences } from "./text.ts";
 
 const typed = (line: string) => (parseCommandLine(line.split(" "), commands, groups) as { call: Invocation }).call;
@@ -162,6 +162,14 @@ it("the fence of a node that has left is listed only until its proof", async () 
   expect(site.status).toContain("fences: a1");
   site.must("ConfirmFence", "a1", { because: "scrapped" });
   expect([site.status, site.fence("a1").status]).toEqual(["", "proven by operator; the node has left"]);
+});
+
+it("a switch that reads off is doubted while its node speaks", async () => {
+  const [site, readings] = [await Site.start(), [{ power: "on" }, { power: "off" }]];
+  await site.turn("reachable", "a1");
+  expect(wrongSwitches(site.fence("a1"), readings)).toMatch(/^warning: level 2 reads off, but a1 speaks/);
+  await site.turn("lost", "a1");
+  expect(wrongSwitches(site.fence("a1"), readings)).toBe("");
 });
 
 it("a test of levels passes only when each is usable", () => {

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/api/client-paths";
-import type { LevelsShown } from "@aether/core/fence/shapes";
+import type { FenceShown, LevelsShown } from "@aether/core/fence/shapes";
 import type { Level } from "@aether/core/fencing/levels";
 import type { PowerStatus } from "@aether/core/power/routes";
 import type { Run } from "../shell/command.ts";
@@ -8,7 +8,7 @@ import { exit, Failure, usage } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
 import type { Paint } from "../shell/shell.ts";
-import { readLevels, readPower, withNode } from "./api.ts";
+import { readFence, readLevels, readPower, withNode } from "./api.ts";
 import { levelsFacts } from "./text.ts";
 
 /** `aether fence levels NODE [FILE]`. */
@@ -28,9 +28,16 @@ export const run: Run = async (call, shell) => {
     });
     const { readBy = null, readings = null } = status ?? {};
     printResult(call, shell, { ...shown, readBy, readings }, render(shown, status, shell.paint));
+    if (readings !== null) shell.err(wrongSwitches(await readFence(api, node), readings));
     if (!declares) requireUsable(node, readings);
   });
 };
+
+/** Such a switch would prove the node off as soon as it falls silent. */
+export function wrongSwitches({ node, contact }: FenceShown, readings: readonly { readonly power: string | null }[]): string {
+  const warning = (at: number) => `warning: level ${at + 1} reads off, but ${node} speaks: is it another machine's switch?\n`;
+  return readings.map(({ power }, at) => (power === "off" && contact === "reachable" ? warning(at) : "")).join("");
+}
 
 /** Null: they were not read. */
 export function requireUsable(node: string, readings: readonly { readonly usable: boolean }[] | null): void {

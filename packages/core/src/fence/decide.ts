@@ -50,7 +50,7 @@ export const fenceRules = [
       return reject(
         "illegal_transition",
         `the fence of ${id} is proven`,
-        `it closes when the node is back: aether node power ${id} on`,
+        `it closes when the node is back; see: aether fence show ${id}`,
       );
     return { events: pendingStates.includes(state) ? [FenceCancelled.of(id, { because })] : [] };
   }),
