@@ -114,7 +114,7 @@ export const fenceCommands: readonly CommandSpec[] = [
     summary: "Switch a node on or off, reset it, or read its power",
     about:
       "It uses the switches of `aether fence levels`, and does not ask the operating\n" +
-      "system. Drain the node before a reset: a silent node with work is fenced.",
+      "system. After on or reset, its fence waits up to 10 minutes for the boot.",
     examples: [
       { line: "aether node power box7 on", about: "after a fence" },
       { line: "aether node power box7 status", about: "ask its switches now" },

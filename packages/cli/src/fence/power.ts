@@ -57,7 +57,7 @@ async function switchNode(api: Api, node: string, action: Action, call: Invocati
   const { index } = await post(api, apiPaths.power.set(node), { body: { action } });
   if (action !== "off" && (state === "requested" || state === "unproven"))
     shell.err(`note: its open fence may switch it off again; to prevent that: aether fence cancel ${node} --because TEXT\n`);
-  else if (action === "reset" && carried > 0) shell.err("note: it has work, so it may be fenced while it boots\n");
+  else if (action === "reset" && carried > 0) shell.err("note: it has work, and 10 minutes to boot before a fence\n");
   if (call.switched("detach"))
     return printResult(call, shell, { node, action, index }, `power ${action} of ${node} is requested`);
 
