@@ -5,6 +5,7 @@ import { isNode, levelsOf } from "../fencing/state.ts";
 import { instances } from "../instance/state.ts";
 import type { World } from "../kernel/world.ts";
 import { members } from "../node/state.ts";
+import { isTiedByData } from "../placement/decide.ts";
 import { boxKey, placements } from "../placement/state.ts";
 import { poolOf, rulesOf } from "../pool/state.ts";
 import { FenceClosed, FenceForgotten, FenceHeld, FenceRequested, FenceResumed, type Closure, type FenceEvent } from "./events.ts";
@@ -68,11 +69,15 @@ function request(world: World, node: string, now: number): FenceEvent | null {
   return FenceRequested.of(node, { cause: "silence", because: "it is silent", incarnation: agent.incarnation, notBefore });
 }
 
-/** A box that the cluster has given up is switched off only for singletons. */
+/** A box is switched off only for work that could run elsewhere; one that the cluster has given up, only for singletons. */
 function needsProof(world: World, node: string): boolean {
   const agent = world.get(agents, node)?.row;
   if (agent === undefined || !isJudged(agent)) return false;
-  return world.countBy(placements, standingOf(agent) === "active" ? "movable" : "singleton", boxKey(node, agent.incarnation)) > 0;
+  const box = boxKey(node, agent.incarnation);
+  if (standingOf(agent) !== "active") return world.countBy(placements, "singleton", box) > 0;
+  // Only exclusive placements have volumes, which spares reading the rows of most nodes.
+  if (world.countBy(placements, "movable", box) > world.countBy(placements, "exclusive", node)) return true;
+  return world.by(placements, "movable", box).some(({ row }) => !isTiedByData(world, row));
 }
 
 function closureOf(world: World, node: string, row: FenceRow): typeof Closure.Type | null {

@@ -36,6 +36,11 @@ export const placementRules = [
 export const isMovable = (world: World, row: PlacementRow): boolean =>
   row.workloadType === "service" && row.stay !== true && templateOf(world, row)?.volumes.length === 0;
 
+/** It has a volume that is neither shared nor replicated, so no other node could run it. */
+export const isTiedByData = (world: World, row: PlacementRow): boolean =>
+  row.exclusive === true &&
+  templateOf(world, row)?.volumes.some(({ driver, replication }) => driver !== "shared" && replication === undefined) === true;
+
 function speaksFor(world: World, actor: Identity, { node, incarnation }: PlacementRow): boolean {
   const agent = world.get(agents, node)?.row;
   return actor.name === node && agent?.incarnation === incarnation && standingOf(agent) === "active";

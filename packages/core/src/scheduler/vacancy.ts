@@ -3,6 +3,7 @@ import { agents } from "../agent/state.ts";
 import type { Reason } from "../auction/reasons.ts";
 import { unprovenText } from "../fence/progress.ts";
 import type { World } from "../kernel/world.ts";
+import { isTiedByData } from "../placement/decide.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
 import { volumesOf, type Volume } from "../volume/state.ts";
 import type { Constraints, WorkloadSpec } from "../workload-spec/spec.ts";
@@ -44,10 +45,7 @@ export function vacancyOf(
   const name = `${id}.${slot}`;
   const holder = placements.find(({ row }) => row.ended === null && (row.exclusive === true || isExclusive(spec)))?.row;
   if (holder?.stay === true && presenceOf(world, holder) === "lost") return awayFromHome(name, holder.node, "contact");
-  if (holder !== undefined)
-    return presenceOf(world, holder) === "present"
-      ? null
-      : { reason: "lost", detail: unprovenText(world, name, holder.node, holder.incarnation) };
+  if (holder !== undefined) return presenceOf(world, holder) === "present" ? null : heldBy(world, name, holder);
   const [last] = placements;
   if (last?.row.ended === null && last.row.stop !== null && presenceOf(world, last.row) === "present") return null;
   const stray = spec.template.singleton ? strayNode(world, name, spec.template.stay) : undefined;
@@ -87,6 +85,13 @@ export function vacancyOf(
     replaces: active[0],
     refusals,
   };
+}
+
+function heldBy(world: World, instance: string, holder: PlacementRow): Obstacle {
+  const { node, incarnation } = holder;
+  return candidateOf(world, node)?.incarnation === incarnation && isTiedByData(world, holder)
+    ? { reason: "volume", detail: `${node} cannot be reached, and has the only copy of the data of ${instance}` }
+    : { reason: "lost", detail: unprovenText(world, instance, node, incarnation) };
 }
 
 function volumeObstacle(

@@ -38,6 +38,16 @@ describe("a silent node", () => {
     expect(r.steps).toEqual([]);
   });
 
+  it("is left alone if its work could not run elsewhere", async () => {
+    await r.run("files", {}, { singleton: true, volumes: [{ name: "data", path: "data", sizeBytes: 1_000, driver: "folder" }] });
+    await r.contact("a2", "lost");
+    await r.pass(60_000);
+    expect([r.steps, r.why("files")]).toEqual([
+      [],
+      ["volume: a2 cannot be reached, and has the only copy of the data of files.0"],
+    ]);
+  });
+
   it("is left alone if it speaks while its switch is being read", async () => {
     r.faults = { read: () => new Promise((resolve) => r.clock.after(3_000, () => resolve({ power: "on", evidence: "On" }))) };
     await silence(6_000);

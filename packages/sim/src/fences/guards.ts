@@ -6,6 +6,7 @@ import { fencings } from "@aether/core/fencing/state";
 import { currentGeneration } from "@aether/core/generation/state";
 import type { World } from "@aether/core/kernel/world";
 import { members } from "@aether/core/node/state";
+import { templateOf } from "@aether/core/placement/decide";
 import { defaultPool, pools } from "@aether/core/pool/state";
 import { hasProof, placed, wanted } from "../workloads/rows.ts";
 
@@ -34,8 +35,10 @@ export function strandedOn(rows: World, node: string) {
   const row = rows.get(agents, node)?.row;
   if (row === undefined || row.vacated) return [];
   return placed(rows, { node, incarnation: row.incarnation, ended: null }).filter(
-    ({ workloadType, stay, singleton }) =>
-      workloadType !== "daemon" && stay !== true && (singleton === true || !(row.left || row.revoked)),
+    (each) =>
+      each.workloadType !== "daemon" &&
+      each.stay !== true &&
+      (row.left || row.revoked ? each.singleton === true : templateOf(rows, each)?.volumes.length === 0),
   );
 }
 
