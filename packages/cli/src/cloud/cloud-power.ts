@@ -38,7 +38,11 @@ export async function startInCloud(
   };
   // Members last: a leader would fence the agents that are still booting.
   const { agents, members } = byRole(instances);
-  await sideBySide(agents, start).finally(() => sideBySide(members, start));
+  try {
+    await sideBySide(agents, start);
+  } finally {
+    await sideBySide(members, start);
+  }
   const now = await refreshAddresses(m, journal);
   const connection = await connectContext(chooseContext(await readContexts(m.shell.home), journal.name, undefined));
   try {

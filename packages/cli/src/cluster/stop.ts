@@ -35,7 +35,11 @@ export const run: Run = async (call, shell) => {
     const machines = byRole(running);
     const stop = (some: readonly Instance[]) =>
       Promise.all(some.map(({ id }) => provider(cloud.compute.power(id, "stop-graceful"))));
-    await stop(machines.members).finally(() => stop(machines.agents));
+    try {
+      await stop(machines.members);
+    } finally {
+      await stop(machines.agents);
+    }
     // Last, or the leader would take the agents for lost during a long grace.
     if (journal.provider === "local") await haltLocalWorkloads(journal.name, folder);
     return [...new Set([...running.map((instance) => instance.name), ...agents])];
