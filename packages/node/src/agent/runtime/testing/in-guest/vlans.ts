@@ -13,7 +13,7 @@ const isSilent = (from: string, to: string): void => assert.match(sh(`${from} pi
 
 async function containerIn(vlan: number, host: number): Promise<Task> {
   const command = ["sh", "-ec", `ip address add 192.0.2.${host}/24 dev eth1; ip -4 address show eth0; sleep 600`];
-  const task = taskNamed(`host${host}`, { command }, { tenant: `tenant${vlan}`, vlan });
+  const task = taskNamed(`host${host}`, { command }, { workload: `host${host}`, tenant: `tenant${vlan}`, vlan });
   await launch(task);
   await untilMatch(() => logOf(task), /inet |ip: /);
   assert.match(logOf(task), /inet /);
