@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { beatMs } from "@aether/core/agent-protocol/times";
 import { LabelAgent } from "@aether/core/agent/commands";
 import { SetFenceLevels } from "@aether/core/fencing/commands";
+import { SetPool } from "@aether/core/pool/commands";
+import { defaultPool } from "@aether/core/pool/state";
 import { MiB, specOf } from "@aether/core/workload-spec/testing/specs";
 import { DeclareWorkload } from "@aether/core/workload/commands";
 import { sendSignal } from "@aether/node/agent/runtime/processes";
@@ -71,6 +73,8 @@ class Pair {
     const resources = { cpuMillis: 0, memoryBytes: 4 * MiB, diskBytes: 0 };
     const spec = specOf({ constraints: { ...specOf().constraints, pool } }, { command, resources, singleton: true });
     writeFileSync(this.#file, "");
+    // Half of the cluster dies at once, which the guard would take for a fault of the network.
+    await submit(SetPool.of(pool, { pool: { ...defaultPool, fenceGuardPercent: 100 } }));
     await submit(LabelAgent.of(provider, { pool }));
     await inParallel(this.#workloads, async (name) => void (await submit(DeclareWorkload.of(name, { spec }))));
     await this.#reported(0);
