@@ -7,6 +7,7 @@ import { failpoints } from "@aether/core/kernel/failpoint";
 import type { Clock } from "@aether/raft/types";
 import type { Gateway } from "../gateway/gateway.ts";
 import type { ControllerContext } from "../runner/controller.ts";
+import { awaitPower, pollMs, sleep } from "./await-power.ts";
 import type { OpenSwitch, PowerReading, PowerSwitch } from "./power-switch.ts";
 
 export interface FencePorts {
@@ -15,9 +16,9 @@ export interface FencePorts {
   readonly openSwitch: OpenSwitch;
 }
 
-const [pollMs, barrierMs] = [1_000, 2_000];
-/** How long a switch may stay on after the order, how long it may be changing, and how long a node that is off may seem to speak. */
-const [obeyMs, changingMs, silenceMs] = [20_000, 180_000, 45_000];
+const barrierMs = 2_000;
+/** How long a switch may stay on after the order, and how long a node that is off may seem to speak. */
+const [obeyMs, silenceMs] = [20_000, 45_000];
 
 /** Only in time: a process that stood still finds the answers to its barrier before the news of another leader. */
 export async function passesBarrier({ timers, gateway }: Pick<FencePorts, "timers" | "gateway">): Promise<boolean> {
@@ -74,13 +75,7 @@ export class LevelRun {
     await failpoints.at?.("beforeFencePowerOff");
     await power.set("off");
     await failpoints.at?.("afterFencePowerOff");
-    for (const orderedAt = this.#p.timers.now(); ; await this.#sleep(pollMs)) {
-      const reading = await power.read();
-      if (reading.power === "off") return reading;
-      const limitMs = reading.power === "changing" ? changingMs : obeyMs;
-      if (this.#p.timers.now() - orderedAt >= limitMs)
-        throw new Error(`it is not off ${limitMs / 1_000} s after the order was accepted: ${reading.evidence}`);
-    }
+    return awaitPower(power, "off", { timers: this.#p.timers, signal: this.#signal, obeyMs });
   }
 
   async #prove(power: PowerSwitch, first: PowerReading): Promise<void> {
@@ -104,19 +99,8 @@ export class LevelRun {
     return answer.answer === true;
   }
 
-  /** At least so long: timers can fire early. */
   async #sleep(ms: number): Promise<void> {
-    const { timers } = this.#p;
-    for (const until = timers.now() + ms; timers.now() < until && !this.#signal.aborted;)
-      await new Promise<void>((resolve) => {
-        const wake = () => {
-          cancel();
-          this.#signal.removeEventListener("abort", wake);
-          resolve();
-        };
-        const cancel = timers.after(Math.ceil(until - timers.now()), wake);
-        this.#signal.addEventListener("abort", wake);
-      });
+    await sleep(this.#p.timers, ms, this.#signal);
     if (this.#signal.aborted) throw new Overtaken();
   }
 }

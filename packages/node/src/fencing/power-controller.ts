@@ -6,6 +6,7 @@ import { FailPower, ForgetPower, OrderPower, RecordPower, SettlePower } from "@a
 import { settlesAt } from "@aether/core/power/settling";
 import { powers, switchesOf, type PowerRow } from "@aether/core/power/state";
 import type { ControllerContext, NodeController } from "../runner/controller.ts";
+import { awaitPower, pollMs, sleep } from "./await-power.ts";
 import { passesBarrier, type FencePorts } from "./level-run.ts";
 import type { PowerReading, PowerSwitch } from "./power-switch.ts";
 
@@ -15,9 +16,8 @@ export interface PowerPorts extends Pick<FencePorts, "timers" | "gateway" | "ope
   readonly handOver: () => Promise<unknown>;
 }
 
-const pollMs = 1_000;
-/** How long a switch may ignore the order, and how long it may be changing. */
-const [obeyMs, changingMs] = [30_000, 180_000];
+/** How long a switch may ignore the order. */
+const obeyMs = 30_000;
 const [switchesMax, handOversMax] = [16, 5];
 
 export const powerController = (ports: PowerPorts): NodeController => ({
@@ -58,7 +58,6 @@ class PowerRun {
   readonly #row: PowerRow;
   readonly #abort = new AbortController();
   #isOrdered: boolean;
-  #wake: (() => void) | undefined;
 
   constructor(p: PowerPorts & ControllerContext, node: string, row: PowerRow) {
     [this.#p, this.#node, this.#row, this.#isOrdered] = [p, node, row, row.state === "ordered"];
@@ -67,7 +66,6 @@ class PowerRun {
 
   stop(): Promise<void> {
     this.#abort.abort();
-    this.#wake?.();
     return this.done;
   }
 
@@ -75,7 +73,7 @@ class PowerRun {
   async #stepDown(): Promise<void> {
     for (let tries = 0; tries < handOversMax && !this.#abort.signal.aborted; tries++) {
       await this.#p.handOver();
-      await this.#pause();
+      await sleep(this.#p.timers, pollMs, this.#abort.signal);
     }
     await this.#fail("it leads, and no other member takes over");
   }
@@ -100,7 +98,7 @@ class PowerRun {
   }
 
   async #switch(power: PowerSwitch, level: PowerLevel["type"]): Promise<void> {
-    const [{ action, requested }, { submit }] = [this.#row, this.#p];
+    const [{ action, requested }, { submit, timers }] = [this.#row, this.#p];
     const fields = ({ evidence }: PowerReading) => ({ request: requested.index, level, evidence });
     let reading = await power.read();
     if (action === "reset" && reading.power === "off") return this.#fail(`it is off; switch it on instead (${reading.evidence})`);
@@ -110,33 +108,13 @@ class PowerRun {
       this.#abort.signal.throwIfAborted();
       this.#isOrdered = true;
       await power.set(action);
-      reading = await this.#observe(power, action === "off" ? "off" : "on");
+      reading = await awaitPower(power, action === "off" ? "off" : "on", { timers, signal: this.#abort.signal, obeyMs });
     }
     await submit(RecordPower.of(this.#node, fields(reading)));
-  }
-
-  async #observe(power: PowerSwitch, wanted: "on" | "off"): Promise<PowerReading> {
-    for (const since = this.#p.timers.now(); ; await this.#pause()) {
-      this.#abort.signal.throwIfAborted();
-      const reading = await power.read();
-      if (reading.power === wanted) return reading;
-      const limitMs = reading.power === "changing" ? changingMs : obeyMs;
-      if (this.#p.timers.now() - since >= limitMs)
-        throw new Error(`it is not ${wanted} ${limitMs / 1_000} s after the order was accepted: ${reading.evidence}`);
-    }
   }
 
   async #fail(evidence: string): Promise<void> {
     if (!this.#abort.signal.aborted)
       await this.#p.submit(FailPower.of(this.#node, { request: this.#row.requested.index, evidence }));
-  }
-
-  async #pause(): Promise<void> {
-    if (this.#abort.signal.aborted) return;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const cancel = this.#p.timers.after(pollMs, resolve);
-    this.#wake = resolve;
-    await promise;
-    cancel();
   }
 }
