@@ -1,15 +1,16 @@
-/** A connection for a command that came with release 0.3.0. It explains the refusals of a cluster that is too old. */
+/** A connection for a command that came with a later release. It explains the refusals of a cluster that is too old. */
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 import { connect, type Connection } from "./connection.ts";
 
-/** `things`: "workloads". */
+/** `things`: "workloads". `level` is the feature level that brought them; release 0.N.0 brought level N. */
 export async function withFeature<A>(
   things: string,
   call: Invocation,
   shell: Shell,
   use: (connection: Connection) => Promise<A>,
+  level = 3,
 ): Promise<A> {
   const connection = await connect(call, shell);
   try {
@@ -17,11 +18,11 @@ export async function withFeature<A>(
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     if (error.reason === "feature_level")
-      throw new Failure(error.code, `${things} need feature level 3, and this cluster is below it`, error.hint);
+      throw new Failure(error.code, `${things} need feature level ${level}, and this cluster is below it`, error.hint);
     if (error.reason !== "not_found" || !error.message.startsWith("there is nothing at ")) throw error;
     throw new Failure(
       exit.rejected,
-      `${things} need release 0.3.0, and the member that answered is older`,
+      `${things} need release 0.${level}.0, and the member that answered is older`,
       "see: aether cluster upgrade --help",
     );
   } finally {
