@@ -17,6 +17,7 @@ const long = [
   "workloads.process",
   "artifacts.process",
   "previous-release.process",
+  "second-release.process",
   "pages.process",
   "recover.process",
   "cluster/cluster.process",

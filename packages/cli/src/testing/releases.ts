@@ -1,7 +1,7 @@
 /** Releases for tests of upgrades: earlier ones as they were built, and later ones made of today's daemon. */
 import { execFileSync } from "node:child_process";
-import { copyFileSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
 import { zstdDecompressSync } from "node:zlib";
 import { featureLevel } from "@aether/core/cluster/feature-level";
 import type { Release } from "@aether/core/upgrade/release";
@@ -17,13 +17,15 @@ const root = resolve(import.meta.dirname, "../../../..");
 export function installRelease(release: ReleaseFixture, folder: string): { readonly command: string; readonly daemon: string } {
   mkdirSync(folder, { recursive: true });
   for (const name of ["cli", "node"]) {
-    const input = zstdDecompressSync(readFileSync(join(folderOf(release), `built-${name}.tar.zst`)));
+    // An archive of more than 1 MiB is kept in numbered pieces.
+    const pieces = readdirSync(folderOf(release)).filter((file) => file.startsWith(`built-${name}.tar.zst`));
+    const input = zstdDecompressSync(Buffer.concat(pieces.toSorted().map((file) => readFileSync(join(folderOf(release), file)))));
     execFileSync("tar", ["-x", "-C", folder], { input });
   }
   symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
   const daemon = join(folder, "packages/node/dist/aetherd.js");
   // Later commands look for the daemon beside themselves; a fixture holds it once.
-  if (release !== firstFixture) copyFileSync(daemon, join(folder, "packages/cli/dist/aetherd.js"));
+  if (release !== firstFixture) cpSync(dirname(daemon), join(folder, "packages/cli/dist"), { recursive: true });
   return { command: join(folder, "packages/cli/dist/aether.js"), daemon };
 }
 

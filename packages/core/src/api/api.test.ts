@@ -14,14 +14,16 @@ import { openApiDocument } from "./document.ts";
 import { problemContentType, problemOf, Problems } from "./problem.ts";
 
 const committed = join(import.meta.dirname, "../../../../fixtures/api/openapi.json");
+/** What lies deeper than one response or parameter stands on one line. Indentation would be most of the file. */
+const compact = (document: string): string => document.replaceAll(/\n {14,}|\n {12}(?=[\]}])/g, "");
 
 describe("the API's document", () => {
   it("is the one that is committed (rewrite it with AETHER_WRITE_DOCS=1)", () => {
     if (process.env["AETHER_WRITE_DOCS"] === "1" || process.env["AETHER_REWRITE"] === "1") {
       mkdirSync(dirname(committed), { recursive: true });
-      writeFileSync(committed, openApiDocument());
+      writeFileSync(committed, compact(openApiDocument()));
     }
-    expect(openApiDocument()).toBe(readFileSync(committed, "utf8"));
+    expect(compact(openApiDocument())).toBe(readFileSync(committed, "utf8"));
   });
 
   it("names the roles of each route", () => {

@@ -1,4 +1,4 @@
-/** A cluster that the previous release makes and runs reaches the present version, under a stream of writes. */
+/** A cluster that release 0.2.0 makes and runs reaches the present version, under a stream of writes. */
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -8,7 +8,7 @@ import type { BackupAnswer, SettingsAnswer } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
 import { builtCommand } from "../testing/built-command.ts";
 import { Operator } from "../testing/operator.ts";
-import { previousFixture as previous } from "../testing/release-fixtures.ts";
+import { secondFixture as previous } from "../testing/release-fixtures.ts";
 import { installRelease, makeTestBundle } from "../testing/releases.ts";
 import { lostWrites, startStream, type StreamOfWrites } from "../testing/stream-of-writes.ts";
 import { version } from "../version.ts";
