@@ -3,17 +3,44 @@ import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { removeTree } from "../remove-tree.ts";
-import type { DiskDriver } from "../runtime.ts";
+import type { Disk, DiskDriver } from "../runtime.ts";
+import { companionsOf, finishRestore, FolderContent, restoredFolder } from "./folder-content.ts";
 
 export const volumeFolder = (dataDir: string, id: string): string => join(dataDir, "volumes", id);
 export const replicaFolder = (place: string): string => `${place}@replica`;
 
-export const folderDriver = (dataDir: string): DiskDriver => ({
-  probe: () => Promise.resolve(null),
-  has: (id) => Promise.resolve(existsSync(volumeFolder(dataDir, id))),
-  async attach(id) {
-    await mkdir(volumeFolder(dataDir, id), { recursive: true, mode: 0o700 });
-    return { type: "folder", path: volumeFolder(dataDir, id) };
-  },
-  delete: (id) => removeTree(volumeFolder(dataDir, id)).then(() => removeTree(replicaFolder(volumeFolder(dataDir, id)))),
-});
+export const folderDriver = (dataDir: string): DiskDriver => new FolderDriver(dataDir);
+
+export class FolderDriver extends FolderContent implements DiskDriver {
+  readonly #dataDir: string;
+
+  constructor(dataDir: string) {
+    super();
+    this.#dataDir = dataDir;
+  }
+
+  probe(): Promise<string | null> {
+    return Promise.resolve(null);
+  }
+
+  async has(id: string): Promise<boolean> {
+    const place = await this.locate(id);
+    return existsSync(restoredFolder(place)) || existsSync(place);
+  }
+
+  async attach(id: string, _sizeBytes: number, _prefer: Disk["type"]): Promise<Disk> {
+    const path = await this.locate(id);
+    if (existsSync(restoredFolder(path))) await finishRestore(path);
+    await mkdir(path, { recursive: true, mode: 0o700 });
+    return { type: "folder", path };
+  }
+
+  async delete(id: string): Promise<void> {
+    const place = await this.locate(id);
+    for (const path of [...companionsOf(place), place, replicaFolder(place)]) await removeTree(path);
+  }
+
+  protected locate(id: string): Promise<string> {
+    return Promise.resolve(volumeFolder(this.#dataDir, id));
+  }
+}

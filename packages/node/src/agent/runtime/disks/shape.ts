@@ -1,5 +1,6 @@
 /** Size and type of volumes on ZFS and LVM. */
-import type { Disk } from "../runtime.ts";
+import { runTool } from "../tool.ts";
+import { slow, type Disk } from "./content.ts";
 
 const MiB = 2 ** 20;
 
@@ -10,4 +11,8 @@ export const wholeMiB = (bytes: number): number => Math.max(8, Math.ceil(bytes /
 export function checkType(id: string, type: Disk["type"], prefer: Disk["type"]): void {
   if (type === "device" && prefer === "folder")
     throw new Error(`the volume ${id} is a virtual machine's disk and cannot be a folder; give the new volume another name`);
+}
+
+export async function copyDevice(from: string, to: string): Promise<void> {
+  await runTool("dd", [`if=${from}`, `of=${to}`, "bs=1M", "conv=notrunc,fsync"], slow);
 }

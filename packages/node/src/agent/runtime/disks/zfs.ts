@@ -3,10 +3,21 @@ import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Disk, DiskDriver } from "../runtime.ts";
 import { obstacleOf, runTool, tolerate } from "../tool.ts";
-import { checkType, wholeMiB } from "./shape.ts";
+import {
+  checkedName,
+  hasSnapshot,
+  isSnapshotName,
+  noData,
+  noSnapshot,
+  slow,
+  type OpenSnapshot,
+  type Snapshot,
+} from "./content.ts";
+import { copyTree } from "./folder-content.ts";
+import { checkType, copyDevice, wholeMiB } from "./shape.ts";
 
-const zfs = (...words: readonly string[]) => runTool("zfs", words);
-const get = (property: string, dataset: string) => zfs("get", "-H", "-p", "-o", "value", property, dataset);
+export const zfs = (...words: readonly string[]) => runTool("zfs", words);
+export const property = (name: string, dataset: string) => zfs("get", "-H", "-p", "-o", "value", name, dataset);
 
 export class ZfsDriver implements DiskDriver {
   readonly #parent: string;
@@ -17,49 +28,166 @@ export class ZfsDriver implements DiskDriver {
     this.#devices = devices;
   }
 
+  /** No id has a colon, so `ID:ROLE` is free for the datasets that belong to a volume. */
+  datasetOf = (id: string, role?: string): string => `${this.#parent}/${id}${role === undefined ? "" : `:${role}`}`;
+
   probe(): Promise<string | null> {
-    return obstacleOf(this.#children().then(() => mountPoint(this.#parent)));
+    return obstacleOf(this.datasets().then(() => mountPoint(this.#parent)));
   }
 
   async has(id: string): Promise<boolean> {
-    return this.#parent !== "" && (await this.#children()).includes(`${this.#parent}/${id}`);
+    const all = this.#parent === "" ? [] : await this.datasets();
+    return all.includes(this.datasetOf(id)) || all.includes(this.datasetOf(id, "restored"));
   }
 
   async attach(id: string, sizeBytes: number, prefer: Disk["type"]): Promise<Disk> {
-    const [dataset, bytes] = [`${this.#parent}/${id}`, wholeMiB(sizeBytes)];
-    if (!(await this.#children()).includes(dataset))
-      await zfs("create", ...(prefer === "device" ? ["-s", "-V", String(bytes)] : ["-o", `refquota=${bytes}`]), dataset);
-    const type = (await get("type", dataset)) === "volume" ? "device" : "folder";
-    checkType(id, type, prefer);
-    const size = type === "device" ? "volsize" : "refquota";
-    if (Number(await get(size, dataset)) < bytes) await zfs("set", `${size}=${bytes}`, dataset);
-    if (type === "device") return { type, path: await appeared(`${this.#devices}/${dataset}`) };
-    if ((await get("mounted", dataset)) !== "yes") await zfs("mount", dataset);
-    return { type, path: await mountPoint(dataset) };
+    await this.#finishRestore(id);
+    const dataset = this.datasetOf(id);
+    if (!(await this.#exists(dataset))) await create(dataset, sizeBytes, prefer);
+    checkType(id, await typeOf(dataset), prefer);
+    await grow(dataset, wholeMiB(sizeBytes));
+    return this.#open(dataset);
   }
 
-  /** With its snapshots. ZFS refuses while one of them has a clone. */
+  /** With its snapshots. ZFS refuses while one of them has a clone of an operator's. */
   async delete(id: string): Promise<void> {
-    const dataset = `${this.#parent}/${id}`;
-    if (!(await this.#children()).includes(dataset)) return;
-    const destroy = () => zfs("destroy", "-r", dataset);
-    // It stays busy for a moment after its last user has gone.
-    for (let tries = 0; tries < 20; tries += 1) {
-      if ((await destroy().catch(tolerate(/is busy/))) !== null) return;
-      await sleep(500);
+    const ours = (await this.datasets()).filter((name) => name.startsWith(this.datasetOf(id, "")) && !name.includes(":aside-"));
+    for (const dataset of [...ours, this.datasetOf(id)]) await this.destroy(dataset);
+  }
+
+  async takeSnapshot(id: string, name: string): Promise<void> {
+    await this.#finishRestore(id);
+    if (!(await this.#exists(this.datasetOf(id)))) throw noData(id);
+    if (!(await hasSnapshot(this, id, name))) await zfs("snapshot", `${this.datasetOf(id)}@${name}`);
+  }
+
+  async listSnapshots(id: string): Promise<readonly Snapshot[]> {
+    return (await this.snapshotsOf(this.datasetOf(id))).flatMap(({ name, at }) => (isSnapshotName(name) ? { name, at } : []));
+  }
+
+  /** A clone serves file systems and zvols alike, whatever `snapdir` and `snapdev` say. */
+  async openSnapshot(id: string, name: string): Promise<OpenSnapshot> {
+    if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
+    const clone = this.datasetOf(id, `read-${name}`);
+    if (!(await this.#exists(clone))) await zfs("clone", "-o", "readonly=on", `${this.datasetOf(id)}@${name}`, clone);
+    return { ...(await this.#open(clone)), close: () => this.destroy(clone) };
+  }
+
+  async deleteSnapshot(id: string, name: string): Promise<void> {
+    await this.destroy(this.datasetOf(id, `read-${checkedName(name)}`));
+    if (await hasSnapshot(this, id, name)) await whenIdle("destroy", `${this.datasetOf(id)}@${name}`);
+  }
+
+  /** `zfs rollback` would destroy later snapshots, so an earlier one is copied. */
+  async rollBack(id: string, name: string): Promise<void> {
+    const dataset = this.datasetOf(id);
+    await this.#finishRestore(id);
+    if ((await this.snapshotsOf(dataset)).at(-1)?.name === checkedName(name)) return whenIdle("rollback", `${dataset}@${name}`);
+    const old = await this.openSnapshot(id, name);
+    try {
+      await this.replace(id, await sizeOf(dataset), old.type, (stage) => copy(old, stage));
+    } finally {
+      await old.close();
     }
-    await destroy();
+  }
+
+  async replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
+    const [dataset, draft] = [this.datasetOf(id), this.datasetOf(id, "draft")];
+    await this.#finishRestore(id);
+    if ((await this.#exists(dataset)) && (await typeOf(dataset)) !== type) throw new Error(`the volume ${id} is no ${type}`);
+    await this.destroy(draft);
+    try {
+      await create(draft, sizeBytes, type);
+      await fill(await this.#open(draft));
+      await seal(await this.#open(draft), draft);
+      await whenIdle("rename", draft, this.datasetOf(id, "restored"));
+    } finally {
+      await this.destroy(draft);
+    }
+    await this.#finishRestore(id);
+  }
+
+  async destroy(dataset: string): Promise<void> {
+    if (await this.#exists(dataset)) await whenIdle("destroy", "-r", dataset);
   }
 
   /** Fails while the pool is not imported, so that its volumes do not count as deleted. */
-  async #children(): Promise<readonly string[]> {
+  async datasets(): Promise<readonly string[]> {
     if (this.#parent === "") throw new Error("AETHER_ZFS names no dataset");
     return (await zfs("list", "-H", "-o", "name", "-t", "filesystem,volume", "-r", this.#parent)).split("\n");
   }
+
+  /** All of them, the oldest first. */
+  async snapshotsOf(dataset: string): Promise<readonly (Snapshot & { readonly guid: string })[]> {
+    if (!(await this.#exists(dataset))) return [];
+    const table = await zfs("get", "-H", "-p", "-r", "-o", "name,property,value", "creation,createtxg,guid", dataset);
+    const cells = new Map(table.split("\n").map((line) => [line.slice(0, line.lastIndexOf("\t")), line.split("\t")[2] ?? ""]));
+    const names = [...cells.keys()].filter((key) => key.startsWith(`${dataset}@`) && key.endsWith("\tguid"));
+    const cell = (name: string, column: string): string => cells.get(`${dataset}@${name}\t${column}`) ?? "";
+    return names
+      .map((key) => key.slice(dataset.length + 1, key.indexOf("\t")))
+      .toSorted((a, b) => Number(cell(a, "createtxg")) - Number(cell(b, "createtxg")))
+      .map((name) => ({ name, at: Number(cell(name, "creation")) * 1_000, guid: cell(name, "guid") }));
+  }
+
+  /** Snapshots belong to their dataset, so one that has some is overwritten. That starts again after a crash. */
+  async #finishRestore(id: string): Promise<void> {
+    const [dataset, restored] = [this.datasetOf(id), this.datasetOf(id, "restored")];
+    if (!(await this.#exists(restored))) return;
+    if ((await this.snapshotsOf(dataset)).length === 0) {
+      await this.destroy(dataset);
+      return whenIdle("rename", restored, dataset);
+    }
+    await grow(dataset, await sizeOf(restored));
+    const target = await this.#open(dataset);
+    if (target.type === "folder") await runTool("find", [target.path, "-mindepth", "1", "-delete"], slow);
+    await seal(target, dataset);
+    await copy(await this.#open(restored), target);
+    await seal(target, dataset);
+    await this.destroy(restored);
+  }
+
+  async #open(dataset: string): Promise<Disk> {
+    if ((await typeOf(dataset)) === "device") return { type: "device", path: await appeared(`${this.#devices}/${dataset}`) };
+    if ((await property("mounted", dataset)) !== "yes") await zfs("mount", dataset);
+    return { type: "folder", path: await mountPoint(dataset) };
+  }
+
+  #exists = async (dataset: string): Promise<boolean> => (await this.datasets()).includes(dataset);
+}
+
+const create = (dataset: string, bytes: number, type: Disk["type"]) =>
+  zfs("create", ...(type === "device" ? ["-s", "-V", String(wholeMiB(bytes))] : ["-o", `refquota=${wholeMiB(bytes)}`]), dataset);
+
+const typeOf = async (dataset: string): Promise<Disk["type"]> =>
+  (await property("type", dataset)) === "volume" ? "device" : "folder";
+const sizeProperty = async (dataset: string): Promise<string> => ((await typeOf(dataset)) === "device" ? "volsize" : "refquota");
+const sizeOf = async (dataset: string): Promise<number> => Number(await property(await sizeProperty(dataset), dataset));
+
+async function grow(dataset: string, bytes: number): Promise<void> {
+  if ((await sizeOf(dataset)) < bytes) await zfs("set", `${await sizeProperty(dataset)}=${bytes}`, dataset);
+}
+
+const copy = (from: Disk, to: Disk): Promise<void> => (from.type === "folder" ? copyTree : copyDevice)(from.path, to.path);
+
+/** Taking a snapshot waits until all earlier writes are in the pool, and their space is counted. */
+async function seal({ type, path }: Disk, dataset: string): Promise<void> {
+  if (type === "device") await runTool("sync", ["--", path], slow);
+  await zfs("snapshot", `${dataset}@aether_sync`).catch(tolerate(/already exists/));
+  await whenIdle("destroy", `${dataset}@aether_sync`);
+}
+
+/** A dataset stays busy for a moment after its last user has gone. */
+export async function whenIdle(...words: readonly string[]): Promise<void> {
+  for (let tries = 0; tries < 20; tries += 1) {
+    if ((await zfs(...words).catch(tolerate(/is busy/))) !== null) return;
+    await sleep(500);
+  }
+  await zfs(...words);
 }
 
 async function mountPoint(dataset: string): Promise<string> {
-  const path = await get("mountpoint", dataset);
+  const path = await property("mountpoint", dataset);
   if (path.startsWith("/")) return path;
   throw new Error(`${dataset} has no mount point; run \`zfs set mountpoint=/srv/aether ${dataset}\``);
 }

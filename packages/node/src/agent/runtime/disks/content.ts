@@ -1,0 +1,60 @@
+/** Snapshots and restores: what every disk driver can do with a volume's content (docs/internals/disk-drivers.md). */
+
+export interface Disk {
+  readonly type: "folder" | "device";
+  readonly path: string;
+}
+
+export interface Snapshot {
+  readonly name: string;
+  /** When it was taken, by the node's clock. */
+  readonly at: number;
+}
+
+/** Only for reading. A machine's disk is a device, or a folder with the file `disk.raw`. */
+export interface OpenSnapshot extends Disk {
+  close(): Promise<void>;
+}
+
+/** Runs `work` while no process of the instance can write. The signal ends the work when the pause is over. */
+export type Hold = (work: (over?: AbortSignal) => Promise<void>) => Promise<void>;
+
+/** Run one step at a time for a volume. Each can be repeated after a crash. */
+export interface VolumeContent {
+  /** The state of one moment. A name that exists stays as it is. Only a driver that has to copy calls `hold`. */
+  takeSnapshot(id: string, name: string, hold?: Hold): Promise<void>;
+  /** The oldest first. */
+  listSnapshots(id: string): Promise<readonly Snapshot[]>;
+  /** One reader at a time. */
+  openSnapshot(id: string, name: string): Promise<OpenSnapshot>;
+  /** Also one that is not there, or that a crash has left open. */
+  deleteSnapshot(id: string, name: string): Promise<void>;
+  /** Like `replace`, with a snapshot's content. */
+  rollBack(id: string, name: string): Promise<void>;
+  /**
+   * No task may run with the volume, which is made if it is not there. `fill` writes the new content into an empty stage of this type;
+   * a driver without devices gives a folder. After a failure or crash the volume is wholly old or wholly new. All snapshots stay.
+   */
+  replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void>;
+}
+
+/** Valid as a file's name, on ZFS and on LVM. Replication names its own snapshots with an underscore. */
+export const isSnapshotName = (name: string): boolean => /^[A-Za-z0-9][A-Za-z0-9.-]{0,62}$/.test(name);
+
+export function checkedName(name: string): string {
+  if (isSnapshotName(name)) return name;
+  throw new Error(`${JSON.stringify(name)} cannot name a snapshot; use 1 to 63 letters, digits, dots and hyphens`);
+}
+
+export const noSnapshot = (id: string, name: string): Error => new Error(`the volume ${id} has no snapshot ${name}`);
+export const noData = (id: string): Error => new Error(`the data of volume ${id} is missing`);
+
+export async function hasSnapshot(content: VolumeContent, id: string, name: string): Promise<boolean> {
+  checkedName(name);
+  return (await content.listSnapshots(id)).some((each) => each.name === name);
+}
+
+export const oldestFirst = (snapshots: readonly Snapshot[]): readonly Snapshot[] => snapshots.toSorted((a, b) => a.at - b.at);
+
+/** For programs that read or write a whole volume. */
+export const slow = { timeout: 6 * 3_600_000 };
