@@ -2,6 +2,7 @@
 import type { Readable, Writable } from "node:stream";
 import type { Assignment } from "@aether/core/placement/assignment";
 import type { Exit, PlacementReport } from "@aether/core/placement/report";
+import type { Disk, VolumeContent } from "./disks/content.ts";
 
 /** A placement on this node. It is JSON, holds no secret, and is stored before `prepare`; a plain command before `start`. */
 export interface Task extends Assignment {
@@ -26,10 +27,7 @@ export interface Account {
   readonly gid: number;
 }
 
-export interface Disk {
-  readonly type: "folder" | "device";
-  readonly path: string;
-}
+export type { Disk };
 
 /** The template's texts with secrets filled in. They go into no command line, log or error, and onto no disk. */
 export interface Inputs {
@@ -91,7 +89,7 @@ export interface Execution {
 }
 
 /** Where volumes are kept. Each step can be repeated. */
-export interface DiskDriver {
+export interface DiskDriver extends VolumeContent {
   /** Why this node cannot keep such volumes, or null. */
   probe(): Promise<string | null>;
   /** Where its epoch mark goes, if not into the agent's data folder: the path of the volume's folder. */
