@@ -1,0 +1,72 @@
+import { agents, standingOf } from "../agent/state.ts";
+import { isSameJson } from "../kernel/canonical-json.ts";
+import { reject, type Rejection } from "../kernel/command.ts";
+import { isNewer } from "../kernel/view.ts";
+import type { World } from "../kernel/world.ts";
+import { CloseEntrance, OpenEntrance, ReportEntrance } from "./commands.ts";
+import { EntranceClosed, EntranceCloseOrdered, EntranceOpened, EntranceReported } from "./events.ts";
+import type { EntranceSettings } from "./settings.ts";
+import { entrances, entrancesMax, mayServe } from "./state.ts";
+
+export const entranceRules = [
+  OpenEntrance.decidedBy((world, { id, settings }) => {
+    const row = world.get(entrances, id)?.row;
+    if (row?.closing === false && isSameJson(row.settings, settings)) return { events: [] };
+    if (row === undefined && world.count(entrances) >= entrancesMax)
+      return reject("too_many", `the cluster has ${entrancesMax} entrances`, "close one first: aether entrance close NODE");
+    return unfitNode(world, id) ?? unfitSettings(world, id, settings) ?? { events: [EntranceOpened.of(id, { settings })] };
+  }),
+  CloseEntrance.decidedBy((world, { id }) => {
+    const row = world.get(entrances, id)?.row;
+    if (row === undefined) return reject("not_found", `node ${id} is no entrance`, "see: aether entrance list");
+    if (!mayServe(world, id)) return { events: [EntranceClosed.of(id, {})] };
+    return { events: row.closing ? [] : [EntranceCloseOrdered.of(id, {})] };
+  }),
+  ReportEntrance.decidedBy((world, { id, stamp, state }, { actor }) => {
+    const [row, agent] = [world.get(entrances, id)?.row, world.get(agents, id)?.row];
+    if (row === undefined || actor.name !== id) return reject("forbidden", `agent ${actor.name} is not the entrance ${id}`);
+    if (!isNewer(stamp, row.report?.stamp)) return reject("stale", `entrance ${id} has a newer receipt`);
+    if (state.phase !== "closed") return { events: [EntranceReported.of(id, { stamp, state })] };
+    if (!row.closing) return reject("stale", `entrance ${id} was opened again`);
+    if (agent?.handover !== null || agent.report?.stamp.boot !== stamp.boot)
+      return reject("not_ready", `another boot of node ${id} may still serve`);
+    return { events: [EntranceClosed.of(id, {})] };
+  }),
+];
+
+function unfitNode(world: World, id: string): Rejection | undefined {
+  const agent = world.get(agents, id)?.row;
+  if (agent === undefined || standingOf(agent) !== "active")
+    return reject("not_found", `there is no node ${id} with an agent`, "see: aether node list");
+  if (agent.report !== null && agent.report.state.level < EntranceOpened.level)
+    return reject(
+      "feature_level",
+      `the agent of ${id} has version ${agent.report.state.version}, without a proxy`,
+      "upgrade it first",
+    );
+  return undefined;
+}
+
+function unfitSettings(
+  world: World,
+  id: string,
+  { address, httpPort, httpsPort, virtual }: EntranceSettings,
+): Rejection | undefined {
+  if (httpPort === httpsPort) return reject("invalid", `HTTP and HTTPS cannot share port ${httpPort}`, "choose two ports");
+  // By name: routings read entrances, and two folders do not import each other.
+  const taken = [httpPort, httpsPort].find((port) => world.countBy("routing", "port", String(port)) > 0);
+  if (taken !== undefined) return reject("conflict", `a TCP route has port ${taken}`, "see: aether routes list");
+  if (virtual === undefined) return undefined;
+  if (address !== "0.0.0.0" && address !== "::")
+    return reject("invalid", "an entrance with a virtual address must listen on all addresses", "leave out --address");
+  const others = [...world.all(entrances)].flatMap((other) => (other.id === id ? [] : (other.row.settings.virtual ?? [])));
+  const clash = others.find((other) => (other.address === virtual.address) !== (other.routerId === virtual.routerId));
+  return (
+    clash &&
+    reject(
+      "conflict",
+      `the virtual address ${clash.address} has router id ${clash.routerId}`,
+      "give each address one --router-id of its own",
+    )
+  );
+}

@@ -1,0 +1,57 @@
+/** What an operator sets of an entrance, and what its agent says of it. */
+import * as Schema from "effect/Schema";
+import { parseAddress } from "../kernel/address.ts";
+import { between, matching, text } from "../kernel/fields.ts";
+
+const ipv4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\.){3}(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)$/;
+
+export const isIpAddress = (host: string): boolean =>
+  ipv4.test(host) || (host.includes(":") && parseAddress(`[${host}]:1`) !== null);
+
+export const IpAddress = Schema.String.check(
+  Schema.makeFilter((host) => (isIpAddress(host) ? undefined : "Expected an IP address")),
+);
+export const Port = between(1, 65_535);
+export const proxyKinds = ["haproxy", "builtin"] as const;
+export type ProxyKind = (typeof proxyKinds)[number];
+
+/** An address that one healthy entrance holds, of those that name it. Without `interface`: the one whose network holds the address. */
+export const VirtualAddress = Schema.Struct({
+  address: matching(ipv4, "an IPv4 address"),
+  interface: Schema.optionalKey(matching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,14}$/, "the name of a network interface")),
+  routerId: between(1, 255),
+});
+export type VirtualAddress = typeof VirtualAddress.Type;
+
+export const EntranceSettings = Schema.Struct({
+  /** It listens here; "0.0.0.0" and "::" mean everywhere. */
+  address: IpAddress,
+  httpPort: Port,
+  httpsPort: Port,
+  /** `auto`: HAProxy if it is installed. */
+  proxy: Schema.Literals(["auto", ...proxyKinds]),
+  virtual: Schema.optionalKey(VirtualAddress),
+});
+export type EntranceSettings = typeof EntranceSettings.Type;
+
+export const defaultSettings: EntranceSettings = { address: "0.0.0.0", httpPort: 80, httpsPort: 443, proxy: "auto" };
+
+export const faultCharsMax = 500;
+
+export const EntranceReport = Schema.Struct({
+  /** `waiting`: no proxy runs, for lack of a lease or because the node is drained. */
+  phase: Schema.Literals(["serving", "waiting", "failed", "closed"]),
+  proxy: Schema.NullOr(Schema.Literals(proxyKinds)),
+  /** The IP address at which others reach it. */
+  host: matching(/^[0-9A-Fa-f.:]{0,45}$/, "an IP address"),
+  /** What does not work, for people. */
+  message: text(faultCharsMax),
+});
+export type EntranceReport = typeof EntranceReport.Type;
+
+/** Under "entrance/NODE" in that node's view. */
+export interface EntranceView extends EntranceSettings {
+  readonly closing: boolean;
+  /** Index of the entry that last opened it. */
+  readonly opened: number;
+}

@@ -1,0 +1,95 @@
+/** For the rules of other nouns: the events that change a routing, or why it cannot be so. */
+import { entrances } from "../entrance/state.ts";
+import { isSameJson } from "../kernel/canonical-json.ts";
+import { reject, type Rejection } from "../kernel/command.ts";
+import type { DomainEvent } from "../kernel/event.ts";
+import type { World } from "../kernel/world.ts";
+import { RoutingRemoved, RoutingSet } from "./events.ts";
+import { anyHost, instancesMax, isHttp, routeText, wholeWeight, type HttpRoute, type Route, type Routing } from "./spec.ts";
+import { routings, routingsMax } from "./state.ts";
+
+/** Below it lie the ports of the node's own services. */
+const tenantPortMin = 1_024;
+const see = "choose another, or see: aether routes list";
+
+/** No events if it is so already. Call it once for an id in one decision. */
+export function setRouting(
+  world: World,
+  id: string,
+  routing: Routing,
+): Rejection | { readonly events: readonly DomainEvent[]; readonly revision: number } {
+  const row = world.get(routings, id)?.row;
+  if (row !== undefined && isSameJson(row.routing, routing)) return { events: [], revision: row.revision };
+  if (row === undefined && world.count(routings) >= routingsMax)
+    return reject("too_many", `${routingsMax} services have routes`, "remove one first");
+  const fault = sidesFault(routing);
+  if (fault !== undefined) return reject("invalid", `routing ${id}: ${fault}`);
+  const isSame = row?.routing.tenant === routing.tenant && isSameJson(row.routing.routes, routing.routes);
+  const revision = (row?.revision ?? 0) + 1;
+  return (
+    (isSame ? undefined : routesRefusal(world, id, routing)) ?? { events: [RoutingSet.of(id, { revision, routing })], revision }
+  );
+}
+
+/** Nothing confirms a removal. To stop instances without a loss, first set a routing without them and wait until they are drained. */
+export const removeRouting = (world: World, id: string): readonly DomainEvent[] =>
+  world.get(routings, id) === undefined ? [] : [RoutingRemoved.of(id, {})];
+
+/** Why the routing `id` cannot have these routes. It never names what another tenant has. */
+export function routesRefusal(
+  world: World,
+  id: string,
+  { tenant, routes }: Pick<Routing, "tenant" | "routes">,
+): Rejection | undefined {
+  const twice = firstRepeated(routes.map(routeText));
+  if (twice !== undefined) return reject("invalid", `the route ${twice} is there twice`, "remove one");
+  for (const route of routes) {
+    const refusal = isHttp(route)
+      ? hostRefusal(world, id, { tenant, routes }, route)
+      : portRefusal(world, id, tenant, route.port);
+    if (refusal !== undefined) return refusal;
+  }
+  return undefined;
+}
+
+function hostRefusal(world: World, id: string, own: Pick<Routing, "tenant" | "routes">, route: HttpRoute): Rejection | undefined {
+  const { host, path, tls } = route;
+  if (host === anyHost && own.tenant !== null)
+    return reject("forbidden", "a tenant's route must name its host", "give it a host");
+  if (host === anyHost && tls !== undefined) return reject("invalid", "a route with TLS must name its host", "give it a host");
+  const onHost = (routes: readonly Route[]) => routes.filter(isHttp).filter((other) => other.host === host);
+  const others = world.by(routings, "host", host).filter((other) => other.id !== id);
+  if (others.some(({ row }) => row.routing.tenant !== own.tenant)) return reject("conflict", `the host ${host} is taken`, see);
+  const holder = others.find(({ row }) => onHost(row.routing.routes).some((other) => other.path === path));
+  if (holder !== undefined) return reject("conflict", `${holder.id} has the route ${routeText(route)}`, see);
+  const siblings = onHost([...own.routes, ...others.flatMap(({ row }) => row.routing.routes)]);
+  if (tls !== undefined && siblings.some((other) => other.tls !== undefined && !isSameJson(other.tls, tls)))
+    return reject("conflict", `another route of ${host} has another source of its certificate`, "a host has one certificate");
+  return undefined;
+}
+
+function portRefusal(world: World, id: string, tenant: string | null, port: number): Rejection | undefined {
+  if (tenant !== null && port < tenantPortMin)
+    return reject("forbidden", `a tenant cannot have port ${port}`, `choose one from ${tenantPortMin} on`);
+  const isTaken = world.by(routings, "port", String(port)).some((other) => other.id !== id);
+  return isTaken || world.countBy(entrances, "port", String(port)) > 0
+    ? reject("conflict", `port ${port} is taken`, see)
+    : undefined;
+}
+
+function sidesFault({ sides, rules }: Routing): string | undefined {
+  const names = sides.map(({ name }) => name);
+  const instances = sides.flatMap((side) => side.instances.map(({ id }) => id));
+  const twice = firstRepeated(names) ?? firstRepeated(instances);
+  if (twice !== undefined) return `${twice} is there twice`;
+  if (instances.length > instancesMax) return `it has more than ${instancesMax} instances`;
+  const sum = sides.reduce((total, { weight }) => total + weight, 0);
+  if (sides.length > 0 && sum !== wholeWeight) return `its weights add up to ${sum}, not to ${wholeWeight}`;
+  const stray = rules.find(({ side }) => !names.includes(side));
+  return stray && `a rule names the side ${stray.side}, which it does not have`;
+}
+
+function firstRepeated(texts: readonly string[]): string | undefined {
+  const seen = new Set<string>();
+  return texts.find((one) => seen.size === seen.add(one).size);
+}

@@ -1,0 +1,21 @@
+/** The noun `routing`. It is in no backup: its instances are facts of one cluster, and whoever set it sets it again. */
+import { entrances } from "../entrance/state.ts";
+import { defineNoun } from "../kernel/noun.ts";
+import { ReportRouting } from "./commands.ts";
+import { routingRules } from "./decide.ts";
+import { routingEvents, RoutingSet } from "./events.ts";
+import type { RoutingView } from "./spec.ts";
+import { evolveRouting, routings } from "./state.ts";
+
+export const routing = defineNoun({
+  ...routings,
+  events: routingEvents,
+  commands: routingRules,
+  evolve: evolveRouting,
+  view: {
+    to: { agentsIn: entrances.name },
+    needs: () => RoutingSet.level,
+    render: (row): RoutingView => ({ ...row.routing, revision: row.revision }),
+    receipt: ReportRouting.type,
+  },
+});

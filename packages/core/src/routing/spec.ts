@@ -1,0 +1,85 @@
+/** How the entrances send one service's traffic to its instances. The rules are in docs/internals/routing.md. */
+import * as Schema from "effect/Schema";
+import { IpAddress, Port } from "../entrance/settings.ts";
+import { between, Index, listOf, matching, text } from "../kernel/fields.ts";
+import { Name } from "../workload-spec/spec.ts";
+
+/** Weights add up to this. */
+export const wholeWeight = 10_000;
+export const sidesMax = 8;
+export const instancesMax = 1_000;
+export const pathCharsMax = 200;
+export const anyHost = "*";
+
+export const RoutingId = matching(/^[a-z0-9][a-z0-9._@-]{0,127}$/, "1 to 128 lower-case letters, digits and . _ @ -");
+export const SideName = matching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, "1 to 64 letters, digits and . _ -");
+export const InstanceId = matching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/, "1 to 128 letters, digits and . _ -");
+
+export const Host = matching(
+  /^(?:\*|(?=.{1,253}$)[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?(?:\.[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?)*)$/,
+  'a DNS name in lower case, such as shop.example.com, or "*" for every other name',
+);
+/** As it is sent (RFC 3986, 3.3). It covers what lies below it: "/api" takes "/api/cart", and not "/apis". */
+export const Path = matching(
+  new RegExp(`^(?=.{1,${pathCharsMax}}$)(?:/|(?:/[A-Za-z0-9._~!$&'()*+,;=:@%-]+)+)$`),
+  `"/", or a path such as /api without a last slash, percent-encoded, of at most ${pathCharsMax} characters`,
+);
+/** Who signs the host's certificate; or the secret that holds its chain and key as PEM. */
+export const Tls = Schema.Union([Schema.Literals(["cluster", "acme"]), Schema.Struct({ secret: text(200) })]);
+export type Tls = typeof Tls.Type;
+
+export const HttpRoute = Schema.Struct({ host: Host, path: Path, tls: Schema.optionalKey(Tls) });
+export type HttpRoute = typeof HttpRoute.Type;
+export const TcpRoute = Schema.Struct({ port: Port });
+export const Route = Schema.Union([HttpRoute, TcpRoute]);
+export type Route = typeof Route.Type;
+
+/** `id`: its placement. */
+export const Instance = Schema.Struct({ id: InstanceId, host: IpAddress, port: Port });
+export type Instance = typeof Instance.Type;
+
+/** One release or variant. Counters go by its name, so name it for the release and not for its present role. */
+export const Side = Schema.Struct({ name: SideName, weight: between(0, wholeWeight), instances: listOf(Instance, instancesMax) });
+export type Side = typeof Side.Type;
+
+/** A request that has this header or cookie with exactly this value goes to `side`, whatever the weights are. */
+export const Rule = Schema.Struct({
+  by: Schema.Literals(["header", "cookie"]),
+  name: matching(/^[A-Za-z0-9!#$%&'*+.^_`|~-]{1,64}$/, "a name of 1 to 64 characters, as HTTP allows it for a header"),
+  value: matching(/^[!-~](?:[ -~]{0,126}[!-~])?$/, "1 to 128 printable ASCII characters, without a space at either end"),
+  side: SideName,
+});
+export type Rule = typeof Rule.Type;
+
+const DrainMs = between(0, 86_400_000);
+
+export const Routing = Schema.Struct({
+  tenant: Schema.NullOr(Name),
+  routes: listOf(Route, 32),
+  sides: listOf(Side, sidesMax),
+  /** The first that matches counts. */
+  rules: listOf(Rule, 16),
+  /** Visitors keep their side while this text stays. Null: each request is drawn anew. */
+  sticky: Schema.NullOr(text(128)),
+  /** How long an instance that is no longer listed may finish requests, and websockets or TCP connections. */
+  drain: Schema.Struct({ requestsMs: DrainMs, connectionsMs: DrainMs }),
+  /** Requests that an entrance sends to one instance at a time; more wait in its queue. 0: no limit. */
+  concurrency: between(0, 100_000),
+});
+export type Routing = typeof Routing.Type;
+
+export const defaultDrain: Routing["drain"] = { requestsMs: 30_000, connectionsMs: 300_000 };
+
+/** Under "routing/ID" in the view of each entrance. */
+export interface RoutingView extends Routing {
+  readonly revision: number;
+}
+
+export const drainingMax = 2_000;
+
+/** No new request follows an earlier revision. `draining`: instances that it does not list, and that still have connections. */
+export const RoutingReport = Schema.Struct({ revision: Index, draining: listOf(InstanceId, drainingMax) });
+export type RoutingReport = typeof RoutingReport.Type;
+
+export const isHttp = (route: Route): route is HttpRoute => "host" in route;
+export const routeText = (route: Route): string => (isHttp(route) ? `${route.host}${route.path}` : `TCP port ${route.port}`);

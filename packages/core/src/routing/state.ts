@@ -1,0 +1,44 @@
+import { foreignEvent } from "../kernel/event.ts";
+import type { Stamp } from "../kernel/view.ts";
+import type { Table } from "../kernel/world.ts";
+import type { RoutingEvent } from "./events.ts";
+import { isHttp, type Routing, type RoutingReport } from "./spec.ts";
+
+export interface RoutingRow {
+  /** From 1; it grows by one with each change. */
+  readonly revision: number;
+  readonly routing: Routing;
+  /** The newest receipt of each entrance. */
+  readonly reports: readonly { readonly entrance: string; readonly stamp: Stamp; readonly state: RoutingReport }[];
+}
+
+export const routingsMax = 1_000;
+/** The receipt of an entrance that is so far behind is dropped: it may have closed long ago. */
+const revisionsKept = 16;
+
+export const routings: Table<RoutingRow, "host" | "port" | "tenant"> = {
+  name: "routing",
+  indexes: {
+    host: ({ routing }) => [...new Set(routing.routes.filter(isHttp).map(({ host }) => host))],
+    port: ({ routing }) => routing.routes.flatMap((route) => (isHttp(route) ? [] : [String(route.port)])),
+    tenant: ({ routing }) => (routing.tenant === null ? [] : [routing.tenant]),
+  },
+};
+
+export function evolveRouting(row: RoutingRow | undefined, event: RoutingEvent): RoutingRow | undefined {
+  switch (event.type) {
+    case "RoutingSet": {
+      const { revision, routing } = event;
+      return { revision, routing, reports: row?.reports.filter(({ state }) => state.revision >= revision - revisionsKept) ?? [] };
+    }
+    case "RoutingReported": {
+      if (row === undefined) throw new Error(`${event.type} of routing ${event.id}, which does not exist`);
+      const { entrance, stamp, state } = event;
+      return { ...row, reports: [...row.reports.filter((other) => other.entrance !== entrance), { entrance, stamp, state }] };
+    }
+    case "RoutingRemoved":
+      return undefined;
+    default:
+      throw foreignEvent("routing", event);
+  }
+}

@@ -1,0 +1,89 @@
+/** What the proxies count, and how the leader reads it. None of it is in the log. */
+import * as Schema from "effect/Schema";
+import { Index, listOf, text } from "../kernel/fields.ts";
+import { RoutingId, SideName } from "./spec.ts";
+
+export const trafficTopic = "traffic";
+
+/** `latency[i]` counts answers that began within `latencyBoundsMs[i]`, and later than the bound before. The last counts the rest. */
+export const latencyBoundsMs = [
+  1, 2, 3, 5, 7, 10, 15, 20, 30, 50, 75, 100, 150, 200, 300, 500, 750, 1_000, 1_500, 2_000, 3_000, 5_000, 10_000, 30_000,
+] as const;
+
+export const Traffic = Schema.Struct({
+  /** Requests that were answered, by the instance or with an error of the proxy; and TCP connections. */
+  requests: Index,
+  /** Those of them with a status from 500 on, or that no instance took. Not 4xx, and not clients that gave up. */
+  errors: Index,
+  latency: listOf(Index, latencyBoundsMs.length + 1),
+  /** At this moment. Websockets and TCP connections are in flight while they are open. */
+  inFlight: Index,
+  queued: Index,
+});
+export type Traffic = typeof Traffic.Type;
+
+/** Counted from 0 since `series` last changed. */
+export const SideReading = Schema.Struct({ routing: RoutingId, side: SideName, series: text(64), ...Traffic.fields });
+export type SideReading = typeof SideReading.Type;
+
+export interface TrafficReading {
+  readonly entrance: string;
+  readonly sides: readonly SideReading[];
+}
+
+/** The leader's port. It asks the live entrances, and never rejects: one that is late has no reading. */
+export type ReadTraffic = (routings: readonly string[]) => Promise<readonly TrafficReading[]>;
+
+export const noTraffic: Traffic = {
+  requests: 0,
+  errors: 0,
+  latency: [...latencyBoundsMs, 0].map(() => 0),
+  inFlight: 0,
+  queued: 0,
+};
+
+/** `a` plus `times` × `b`. */
+export const addTraffic = (a: Traffic, b: Traffic, times = 1): Traffic => ({
+  requests: a.requests + times * b.requests,
+  errors: a.errors + times * b.errors,
+  latency: a.latency.map((count, at) => count + times * (b.latency[at] ?? 0)),
+  inFlight: a.inFlight + times * b.inFlight,
+  queued: a.queued + times * b.queued,
+});
+
+export function latencyBucket(ms: number): number {
+  const at = latencyBoundsMs.findIndex((bound) => ms <= bound);
+  return at < 0 ? latencyBoundsMs.length : at;
+}
+
+/** The lowest bound within which this share (0 to 1) of the answers began. Infinity beyond the last bound; null without answers. */
+export function latencyQuantileMs({ latency }: Pick<Traffic, "latency">, share: number): number | null {
+  let left = share * latency.reduce((sum, count) => sum + count, 0);
+  const at = latency.findIndex((count) => count > 0 && (left -= count) <= 0);
+  return at < 0 ? null : (latencyBoundsMs[at] ?? Infinity);
+}
+
+/** Turns the readings of one routing into what happened since the last ones. An entrance's first reading only sets its start. */
+export class TrafficMeter {
+  readonly #routing: string;
+  readonly #last = new Map<string, readonly SideReading[]>();
+
+  constructor(routing: string) {
+    this.#routing = routing;
+  }
+
+  /** By side, over all entrances. `inFlight` and `queued` are those of now. What an entrance missed comes with its next reading. */
+  advance(readings: readonly TrafficReading[]): ReadonlyMap<string, Traffic> {
+    const sums = new Map<string, Traffic>();
+    for (const { entrance, sides } of readings) {
+      const [last, own] = [this.#last.get(entrance), sides.filter(({ routing }) => routing === this.#routing)];
+      for (const now of own) {
+        const before = last === undefined ? now : last.find(({ side, series }) => side === now.side && series === now.series);
+        const since = addTraffic(now, { ...(before ?? noTraffic), inFlight: 0, queued: 0 }, -1);
+        sums.set(now.side, addTraffic(sums.get(now.side) ?? noTraffic, since));
+      }
+      this.#last.set(entrance, own);
+    }
+    return sums;
+  }
+}
