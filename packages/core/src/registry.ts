@@ -6,6 +6,7 @@ import { artifact } from "./artifact/artifact.ts";
 import { backup } from "./backup-job/backup.ts";
 import { chassis } from "./chassis/chassis.ts";
 import { cluster } from "./cluster-rules/cluster.ts";
+import { entrance } from "./entrance/entrance.ts";
 import { fence } from "./fence/fence.ts";
 import { fencing } from "./fencing/fencing.ts";
 import { generation } from "./generation/generation.ts";
@@ -16,6 +17,7 @@ import type { Noun } from "./kernel/noun.ts";
 import { node } from "./node/node.ts";
 import { operator } from "./operator/operator.ts";
 import { restorationNouns } from "./restoration/restoration.ts";
+import { routing } from "./routing/routing.ts";
 import { pool } from "./pool/pool.ts";
 import { power } from "./power/power.ts";
 import { auction, placement, volume, workload } from "./scheduler/nouns.ts";
@@ -48,6 +50,8 @@ const nouns: readonly Noun[] = [
   chassis,
   fencing,
   fence,
+  entrance,
+  routing,
 ];
 
 export const registry: Registry = makeRegistry([

@@ -15,8 +15,8 @@ export interface Stamp {
 }
 
 export interface NounView<R = unknown> {
-  /** Who gets a thing: every agent, the agent whose name is its id, or those that an index of the noun names. */
-  readonly to: "all" | "self" | { readonly index: string };
+  /** Who gets a thing: every agent, the agent whose name is its id, those that an index of the noun names, or those with a row in another noun. */
+  readonly to: "all" | "self" | { readonly index: string } | { readonly agentsIn: string };
   /** The feature level that an agent needs for this row. An older agent gets only the thing's name. Default: any level. */
   needs?(row: R): number;
   /**

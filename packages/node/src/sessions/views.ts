@@ -41,7 +41,7 @@ export class Views {
   /** One frame for each agent that any of these things concerns. */
   sendChanges(changed: Iterable<string>, epoch: Epoch): void {
     const pending = new Map<Session, Changes>();
-    for (const thing of changed) {
+    for (const thing of this.#withDependants(changed)) {
       const noun = this.nounOf(thing);
       if (noun === undefined) continue;
       const note = (session: Session, rendered: Rendered): void => {
@@ -71,9 +71,21 @@ export class Views {
     for (const thing of session.sent.keys()) this.#record(session, thing, undefined);
   }
 
+  /** An agent that gets or loses its row in a noun gets or loses all things that go to the agents in that noun. */
+  #withDependants(changed: Iterable<string>): readonly string[] {
+    const things = [...changed];
+    for (const noun of this.#nouns.values()) {
+      const { to } = noun.view;
+      if (typeof to === "object" && "agentsIn" in to && things.some((thing) => thing.startsWith(`${to.agentsIn}/`)))
+        for (const { id } of this.#world.all(noun)) things.push(`${noun.name}/${id}`);
+    }
+    return things;
+  }
+
   #thingsOf(noun: Viewed, name: string): Iterable<Stored> {
     const { to } = noun.view;
     if (to === "all") return this.#world.all(noun);
+    if (to !== "self" && "agentsIn" in to) return this.#world.get(to.agentsIn, name) === undefined ? [] : this.#world.all(noun);
     if (to !== "self") return this.#world.by(noun, to.index, name);
     const own = this.#world.get(noun, name);
     return own === undefined ? [] : [own];
@@ -81,6 +93,8 @@ export class Views {
 
   #readersOf({ view: { to }, indexes }: Viewed, id: string, row: unknown): ReadonlySet<Session> {
     if (to === "all") return new Set(this.#sessions.values());
+    if (to !== "self" && "agentsIn" in to)
+      return new Set([...this.#world.all(to.agentsIn)].flatMap((agent) => this.#sessions.get(agent.id) ?? []));
     const assigned = to === "self" || row === undefined ? undefined : indexes?.[to.index]?.(row, id);
     return new Set((to === "self" ? [id] : (assigned ?? [])).flatMap((name) => this.#sessions.get(name) ?? []));
   }
