@@ -1,0 +1,37 @@
+import * as Schema from "effect/Schema";
+import { GroupName } from "../agent-token/profile.ts";
+import { defineEvent, type EventOf } from "../kernel/define.ts";
+import { between, diagnostic, Index, listOf, matching, NodeName } from "../kernel/fields.ts";
+import { Name } from "../workload-spec/spec.ts";
+import { FeedTarget } from "./feed-target.ts";
+
+/** The feature level of everything in this folder. */
+export const namesLevel = 4;
+const first = { v: 1, level: namesLevel } as const;
+
+export const EndpointFields = Schema.Struct({
+  node: NodeName,
+  pool: GroupName,
+  tenant: Schema.optionalKey(Name),
+  host: matching(/^[0-9A-Fa-f.:]{2,45}$/, "an IP address"),
+  /** In the order of the template. */
+  ports: listOf(Schema.Struct({ name: Name, protocol: Schema.Literals(["http", "https", "tcp", "udp"]), port: between(1, 65_535) }), 32),
+});
+
+/** The id is the placement's. */
+export const EndpointListed = defineEvent({ ...first, type: "EndpointListed", fields: { endpoint: EndpointFields } });
+export const EndpointUnlisted = defineEvent({ ...first, type: "EndpointUnlisted", fields: {} });
+
+export const endpointEvents = [EndpointListed, EndpointUnlisted];
+export type EndpointEvent = EventOf<(typeof endpointEvents)[number]>;
+
+/** `order`: of the row as the leader read it. `fault` is empty when the target holds what it should. */
+export const feedOutcome = { order: Index, fault: diagnostic(500) };
+
+export const FeedSet = defineEvent({ ...first, type: "FeedSet", fields: { target: FeedTarget } });
+export const FeedRemovalOrdered = defineEvent({ ...first, type: "FeedRemovalOrdered", fields: {} });
+export const FeedObserved = defineEvent({ ...first, type: "FeedObserved", fields: feedOutcome });
+export const FeedRemoved = defineEvent({ ...first, type: "FeedRemoved", fields: {} });
+
+export const feedEvents = [FeedSet, FeedRemovalOrdered, FeedObserved, FeedRemoved];
+export type FeedEvent = EventOf<(typeof feedEvents)[number]>;

@@ -1,0 +1,22 @@
+/** The DNS names of endpoints (docs/names.md), in lower case and without the domain. */
+import type { Endpoint } from "./endpoint.ts";
+
+/** The top-level domain that nodes answer for. */
+export const clusterDomain = "aether";
+
+type Port = Endpoint["ports"][number];
+
+export const serviceName = (service: string): string => `${service}.service`;
+export const instanceName = ({ service, slot }: Pick<Endpoint, "service" | "slot">): string => `${service}.${slot}.instance`.toLowerCase();
+export const poolName = ({ pool }: Endpoint): string => `${pool}.pool`.toLowerCase();
+
+/** Each has the endpoint's address, and its first port as SRV. */
+export const namesOf = (endpoint: Endpoint): readonly string[] => [
+  serviceName(endpoint.service),
+  instanceName(endpoint),
+  `${endpoint.service}.${poolName(endpoint)}`,
+  poolName(endpoint),
+];
+
+/** What stands before one of those names to ask for this port (RFC 2782). */
+export const portLabels = ({ name, protocol }: Port): string => `_${name}._${protocol === "udp" ? "udp" : "tcp"}`;

@@ -1,0 +1,23 @@
+import { EndpointListed, EndpointUnlisted, FeedObserved, FeedRemovalOrdered, FeedRemoved, FeedSet } from "../events.ts";
+
+const ports = [{ name: "sql", protocol: "tcp", port: 5432 }] as const;
+
+export const samples = [
+  EndpointListed.of("db.0.5f3a9c1e", { endpoint: { node: "a1", pool: "default", tenant: "shop", host: "10.0.0.7", ports } }),
+  EndpointUnlisted.of("db.0.5f3a9c1e", {}),
+  FeedSet.of("office", {
+    target: {
+      type: "dns",
+      server: "10.0.0.53:53",
+      zone: "example.org",
+      domain: "aether.example.org",
+      keyName: "aether",
+      algorithm: "hmac-sha256",
+      secret: "${secrets:feeds/office}",
+      tenants: ["shop"],
+    },
+  }),
+  FeedRemovalOrdered.of("office", {}),
+  FeedObserved.of("office", { order: 41, fault: "10.0.0.53:53 does not answer" }),
+  FeedRemoved.of("office", {}),
+];
