@@ -30,7 +30,9 @@ export function roomIn(world: World): (id: string, endpoint: EndpointRow) => boo
 export const endpointRules = [
   UpdateEndpoints.decidedBy((world, { list, unlist }) => {
     const fits = roomIn(world);
-    const events: DomainEvent[] = [...new Set(unlist)].flatMap((id) => (world.get(endpoints, id) ? EndpointUnlisted.of(id, {}) : []));
+    const events: DomainEvent[] = [...new Set(unlist)].flatMap((id) =>
+      world.get(endpoints, id) ? EndpointUnlisted.of(id, {}) : [],
+    );
     for (const id of new Set(list)) {
       const endpoint = reportedEndpoint(world, id);
       if (endpoint !== undefined && !isSameJson(endpoint, world.get(endpoints, id)?.row) && fits(id, endpoint))
@@ -40,7 +42,8 @@ export const endpointRules = [
   }),
 ];
 
-export const noFeed = (name: string): Rejection => reject("not_found", `there is no feed ${name}`, "aether service feed list shows the feeds");
+export const noFeed = (name: string): Rejection =>
+  reject("not_found", `there is no feed ${name}`, "aether service feed list shows the feeds");
 
 const placeOf = (target: FeedTarget): string => (target.type === "dns" ? `${target.domain} in zone ${target.zone}` : "Consul");
 
@@ -52,10 +55,15 @@ export const feedRules = [
   SetFeed.decidedBy((world, { id, target }) => {
     const row = world.get(feeds, id)?.row;
     if (target.type === "dns" && !`.${target.domain}`.endsWith(`.${target.zone}`))
-      return reject("invalid", `${target.domain} is not in the zone ${target.zone}`, `choose a domain such as aether.${target.zone}`);
+      return reject(
+        "invalid",
+        `${target.domain} is not in the zone ${target.zone}`,
+        `choose a domain such as aether.${target.zone}`,
+      );
     const why = feedObstacle(row?.target, target);
     if (why !== undefined) return reject("conflict", `feed ${id} exists: ${why}`, `first: aether service feed remove ${id}`);
-    if (row === undefined && world.count(feeds) >= feedsMax) return reject("too_large", `a cluster has at most ${feedsMax} feeds`, "remove one first");
+    if (row === undefined && world.count(feeds) >= feedsMax)
+      return reject("too_large", `a cluster has at most ${feedsMax} feeds`, "remove one first");
     const unknown = target.tenants.find((tenant) => world.get(tenants, tenant) === undefined);
     return unknown === undefined ? { events: [FeedSet.of(id, { target })] } : noTenant(unknown);
   }),

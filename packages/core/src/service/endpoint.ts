@@ -29,4 +29,5 @@ export function servicesIn(things: Readonly<Record<string, unknown>>): ReadonlyM
 export const bySlot = (a: Endpoint, b: Endpoint): number => a.slot.length - b.slot.length || (a.id < b.id ? -1 : 1);
 
 /** A workload without a tenant sees every service. */
-export const isVisibleTo = (tenant: string | null, endpoint: EndpointRow): boolean => tenant === null || endpoint.tenant === tenant;
+export const isVisibleTo = (tenant: string | null, endpoint: EndpointRow): boolean =>
+  tenant === null || endpoint.tenant === tenant;

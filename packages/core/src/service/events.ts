@@ -15,7 +15,10 @@ export const EndpointFields = Schema.Struct({
   tenant: Schema.optionalKey(Name),
   host: matching(/^[0-9A-Fa-f.:]{2,45}$/, "an IP address"),
   /** In the order of the template. */
-  ports: listOf(Schema.Struct({ name: Name, protocol: Schema.Literals(["http", "https", "tcp", "udp"]), port: between(1, 65_535) }), 32),
+  ports: listOf(
+    Schema.Struct({ name: Name, protocol: Schema.Literals(["http", "https", "tcp", "udp"]), port: between(1, 65_535) }),
+    32,
+  ),
 });
 
 /** The id is the placement's. */

@@ -7,7 +7,8 @@ export const clusterDomain = "aether";
 type Port = Endpoint["ports"][number];
 
 export const serviceName = (service: string): string => `${service}.service`;
-export const instanceName = ({ service, slot }: Pick<Endpoint, "service" | "slot">): string => `${service}.${slot}.instance`.toLowerCase();
+export const instanceName = ({ service, slot }: Pick<Endpoint, "service" | "slot">): string =>
+  `${service}.${slot}.instance`.toLowerCase();
 export const poolName = ({ pool }: Endpoint): string => `${pool}.pool`.toLowerCase();
 
 /** Each has the endpoint's address, and its first port as SRV. */

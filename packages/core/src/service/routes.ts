@@ -71,9 +71,15 @@ export const serviceRoutes = routeGroup("services", "Workloads with ports, and w
     success: ServiceShown,
     read: (world, { params: { name }, caller }) => {
       const workload = visibleWorkload(world, caller, name);
-      if (workload === undefined) return reject("not_found", `there is no service ${name}`, "aether service list shows the services");
+      if (workload === undefined)
+        return reject("not_found", `there is no service ${name}`, "aether service list shows the services");
       const why = whyNoService(workload);
-      if (why !== undefined) return reject("not_found", `workload ${name} is no service: ${why}`, "a service is a workload with [[ports]] that is no job");
+      if (why !== undefined)
+        return reject(
+          "not_found",
+          `workload ${name} is no service: ${why}`,
+          "a service is a workload with [[ports]] that is no job",
+        );
       const active = world.by(placements, "workload", name).filter(({ row }) => isActive(row));
       const instances = active.toSorted((a, b) => a.row.slot.length - b.row.slot.length).map((one) => instanceOf(world, one));
       return { ...summaryOf(world, workload), instances };
@@ -130,12 +136,12 @@ function feedShown(name: string, { target, removing, order, seen }: FeedRow): Fe
   return { name, target, state: seen.fault === "" ? "ready" : "failed", removing, fault: seen.fault || null, since: seen.at };
 }
 
-const oneFeed = { path: "/v1/feeds/{name}", params } as const;
+const oneFeed = { path: "/v1/service-feeds/{name}", params } as const;
 
-export const feedRoutes = routeGroup("feeds", "DNS zones and Consul catalogs that the leader keeps up with the services.", {
+export const feedRoutes = routeGroup("serviceFeeds", "DNS zones and Consul catalogs that the leader keeps up with the services.", {
   list: route({
     method: "GET",
-    path: "/v1/feeds",
+    path: "/v1/service-feeds",
     roles: readers,
     summary: "All feeds",
     query: consistency,

@@ -36,7 +36,8 @@ export function reportedEndpoint(world: World, id: string): EndpointRow | undefi
   return { node: row.node, pool, ...(row.tenant !== undefined && { tenant: row.tenant }), host, ports };
 }
 
-const isIpAddress = (host: string): boolean => parseAddress(`[${host.includes(":") ? "" : "::"}${host}]:1`) !== null && /[.:]/.test(host);
+const isIpAddress = (host: string): boolean =>
+  parseAddress(`[${host.includes(":") ? "" : "::"}${host}]:1`) !== null && /[.:]/.test(host);
 
 export interface FeedRow {
   readonly target: FeedTarget;
