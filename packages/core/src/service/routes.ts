@@ -138,47 +138,51 @@ function feedShown(name: string, { target, removing, order, seen }: FeedRow): Fe
 
 const oneFeed = { path: "/v1/service-feeds/{name}", params } as const;
 
-export const feedRoutes = routeGroup("serviceFeeds", "DNS zones and Consul catalogs that the leader keeps up with the services.", {
-  list: route({
-    method: "GET",
-    path: "/v1/service-feeds",
-    roles: readers,
-    summary: "All feeds",
-    query: consistency,
-    success: named("Feeds", Schema.Struct({ index: Count, feeds: Schema.Array(FeedShown) })),
-    read: (world, { index }) => ({
-      index,
-      feeds: Array.from(world.all(feeds), ({ id, row }) => feedShown(id, row)).toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+export const feedRoutes = routeGroup(
+  "serviceFeeds",
+  "DNS zones and Consul catalogs that the leader keeps up with the services.",
+  {
+    list: route({
+      method: "GET",
+      path: "/v1/service-feeds",
+      roles: readers,
+      summary: "All feeds",
+      query: consistency,
+      success: named("Feeds", Schema.Struct({ index: Count, feeds: Schema.Array(FeedShown) })),
+      read: (world, { index }) => ({
+        index,
+        feeds: Array.from(world.all(feeds), ({ id, row }) => feedShown(id, row)).toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+      }),
     }),
-  }),
-  get: route({
-    ...oneFeed,
-    method: "GET",
-    roles: readers,
-    summary: "One feed",
-    query: consistency,
-    success: FeedShown,
-    read: (world, { params: { name } }) => {
-      const row = world.get(feeds, name)?.row;
-      return row === undefined ? noFeed(name) : feedShown(name, row);
-    },
-  }),
-  set: route({
-    ...oneFeed,
-    method: "PUT",
-    roles: ["operator"],
-    summary: "Declare a feed, and have its target compared",
-    payload: FeedTarget,
-    success: Written,
-    command: (_world, request) => SetFeed.unparsed(request.params.name, { target: request.payload }),
-  }),
-  remove: route({
-    ...oneFeed,
-    method: "DELETE",
-    roles: ["operator"],
-    summary: "Take back what a feed has made and forget it; with force, only forget it",
-    query: { force: Schema.optionalKey(TrueOrFalse) },
-    success: Written,
-    command: (_world, request) => RemoveFeed.unparsed(request.params.name, { force: request.query.force === "true" }),
-  }),
-});
+    get: route({
+      ...oneFeed,
+      method: "GET",
+      roles: readers,
+      summary: "One feed",
+      query: consistency,
+      success: FeedShown,
+      read: (world, { params: { name } }) => {
+        const row = world.get(feeds, name)?.row;
+        return row === undefined ? noFeed(name) : feedShown(name, row);
+      },
+    }),
+    set: route({
+      ...oneFeed,
+      method: "PUT",
+      roles: ["operator"],
+      summary: "Declare a feed, and have its target compared",
+      payload: FeedTarget,
+      success: Written,
+      command: (_world, request) => SetFeed.unparsed(request.params.name, { target: request.payload }),
+    }),
+    remove: route({
+      ...oneFeed,
+      method: "DELETE",
+      roles: ["operator"],
+      summary: "Take back what a feed has made and forget it; with force, only forget it",
+      query: { force: Schema.optionalKey(TrueOrFalse) },
+      success: Written,
+      command: (_world, request) => RemoveFeed.unparsed(request.params.name, { force: request.query.force === "true" }),
+    }),
+  },
+);
