@@ -8,7 +8,7 @@ if (scratch === tmpdir()) console.warn(`all temporary folders are in ${scratch}:
 
 const shared = {
   setupFiles: [".ci/each-file.ts"],
-  env: { AETHER_TEST_SCRATCH: scratch, AETHER_TEST_DISK: tmpdir(), AETHER_WATCHDOG: "off" },
+  env: { AETHER_TEST_SCRATCH: scratch, AETHER_TEST_DISK: tmpdir(), AETHER_WATCHDOG: "off", AETHER_DNS_UPSTREAM: "none" },
 };
 
 /**

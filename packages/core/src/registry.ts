@@ -22,6 +22,7 @@ import { pool } from "./pool/pool.ts";
 import { power } from "./power/power.ts";
 import { auction, placement, volume, workload } from "./scheduler/nouns.ts";
 import { tenant } from "./tenant/tenant.ts";
+import { endpoint, feed } from "./service/nouns.ts";
 import { setting } from "./setting/setting.ts";
 import { upgrade } from "./upgrade/upgrade.ts";
 
@@ -50,6 +51,8 @@ const nouns: readonly Noun[] = [
   chassis,
   fencing,
   fence,
+  endpoint,
+  feed,
   entrance,
   routing,
 ];

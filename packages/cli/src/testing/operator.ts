@@ -41,7 +41,7 @@ export class Operator {
   /** What runs it. */
   node = process.execPath;
   /** For every command. */
-  readonly env: Record<string, string> = { USER: "admin" };
+  readonly env: Record<string, string> = { USER: "admin", AETHER_DNS_UPSTREAM: "none" };
 
   /** `toml` is the cluster file; `{name}` in it stands for this cluster's own name. */
   constructor(cluster: string, toml: string) {

@@ -41,6 +41,7 @@ export class PageShell {
     const home = join(this.folder, "home");
     mkdirSync(home);
     this.env = {
+      AETHER_DNS_UPSTREAM: "none",
       PATH: `${bin}:${process.env["PATH"] ?? "/usr/bin:/bin"}`,
       HOME: home,
       USER: "admin",

@@ -140,6 +140,7 @@ const passedVariables: readonly string[] = [
   "NODE_COMPILE_CACHE",
   // For agents, which a member may start.
   "AETHER_VM_NETWORK",
+  "AETHER_DNS_UPSTREAM",
 ];
 
 /** A session of its own, so that Ctrl-C in the operator's terminal does not reach it. */

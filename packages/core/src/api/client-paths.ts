@@ -156,6 +156,16 @@ export const apiPaths = {
     levels: (node: string) => `/v1/fences/${encode(node)}/levels`,
     setLevels: (node: string) => `/v1/fences/${encode(node)}/levels`,
   },
+  services: {
+    list: "/v1/services",
+    get: (name: string) => `/v1/services/${encode(name)}`,
+  },
+  serviceFeeds: {
+    list: "/v1/service-feeds",
+    get: (name: string) => `/v1/service-feeds/${encode(name)}`,
+    set: (name: string) => `/v1/service-feeds/${encode(name)}`,
+    remove: (name: string) => `/v1/service-feeds/${encode(name)}`,
+  },
   rebalance: {
     plan: "/v1/rebalance",
   },

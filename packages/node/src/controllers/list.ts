@@ -33,6 +33,8 @@ export interface ControllerPorts
   readonly liveness: NodeController;
   /** They move files and write no entries, so the simulator has none. */
   readonly artifacts?: readonly NodeController[];
+  /** The simulator has no resolvers. */
+  readonly names?: readonly NodeController[];
   /** The simulator has no files to copy. */
   readonly copyVolume?: ReplicationPorts["copyVolume"];
 }
@@ -49,6 +51,7 @@ export function startControllers(ports: ControllerPorts): Runner {
     p.liveness,
     ...(p.artifacts ?? []),
     workloadController(p),
+    ...(p.names ?? []),
     ...(p.copyVolume === undefined ? [] : [replicationController({ ...p, copyVolume: p.copyVolume })]),
     fenceController(p),
     ...(p.openEnclosure === undefined ? [] : [chassisController({ ...p, openEnclosure: p.openEnclosure })]),

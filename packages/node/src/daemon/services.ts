@@ -25,6 +25,7 @@ import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";
 import { makeGateway, type Gateway } from "../gateway/gateway.ts";
 import { makeLeaderLink } from "../gateway/leader-link.ts";
 import type { StreamDeps } from "../gateway/stream-session.ts";
+import { endpointController } from "../names/endpoint-controller.ts";
 import { AgentService } from "../sessions/service.ts";
 import { relayCopy } from "../replication/relay.ts";
 import { StreamService } from "../streams/service.ts";
@@ -285,6 +286,7 @@ function controllersOf(
   const { cluster, node } = d.configuration;
   return startControllers({
     ...ports,
+    names: [endpointController({ ...ports, timers: systemClock, log: d.log })],
     registry,
     cluster,
     node: node.name,

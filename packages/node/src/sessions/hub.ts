@@ -185,6 +185,7 @@ export class Hub {
   }
 
   #applied(changed: ReadonlySet<string> | null, index: number): void {
+    if (changed === null || this.#sessions.size === 0) this.#views.broadcast.reset();
     if (this.#sessions.size > 0) {
       this.#epoch = { generation: this.#epoch.generation, index };
       if (changed === null || changed.has(generationThing)) this.#followCluster();

@@ -2,6 +2,7 @@
 import type { Noun } from "@aether/core/kernel/noun";
 import type { Epoch, NounView } from "@aether/core/kernel/view";
 import type { Stored, World } from "@aether/core/kernel/world";
+import { Broadcast, type Fragments } from "./broadcast.ts";
 import type { Session } from "./session.ts";
 
 type Viewed = Noun & { readonly view: NounView };
@@ -10,6 +11,7 @@ type Rendered = string | number | undefined;
 type Changes = Map<string, Rendered>;
 
 export class Views {
+  readonly broadcast: Broadcast;
   readonly #world: World;
   readonly #nouns: ReadonlyMap<string, Viewed>;
   readonly #sessions: ReadonlyMap<string, Session>;
@@ -18,8 +20,11 @@ export class Views {
 
   constructor(world: World, nouns: readonly Noun[], sessions: ReadonlyMap<string, Session>) {
     this.#world = world;
-    this.#nouns = new Map(nouns.flatMap((noun) => (noun.view === undefined ? [] : [[noun.name, noun as Viewed]])));
+    this.#nouns = new Map(
+      nouns.flatMap((noun) => (noun.view === undefined || noun.view.broadcast ? [] : [[noun.name, noun as Viewed]])),
+    );
     this.#sessions = sessions;
+    this.broadcast = new Broadcast(world, nouns);
   }
 
   nounOf(thing: string): Viewed | undefined {
@@ -35,11 +40,11 @@ export class Views {
         if (rendered !== undefined) all.set(`${noun.name}/${id}`, rendered);
       }
     }
-    this.#send(session, epoch, all, true);
+    this.#send(session, epoch, all, true, this.broadcast.whole(session.level));
   }
 
   /** One frame for each agent that any of these things concerns. */
-  sendChanges(changed: Iterable<string>, epoch: Epoch): void {
+  sendChanges(changed: ReadonlySet<string> | readonly string[], epoch: Epoch): void {
     const pending = new Map<Session, Changes>();
     for (const thing of this.#withDependants(changed)) {
       const noun = this.nounOf(thing);
@@ -59,7 +64,10 @@ export class Views {
       }
       for (const session of this.#holders.get(thing) ?? []) if (!readers.has(session)) note(session, undefined);
     }
-    for (const [session, changes] of pending) this.#send(session, epoch, changes, false);
+    const toAll = this.broadcast.take(changed);
+    for (const session of toAll.size === 0 ? [] : this.#sessions.values())
+      if (toAll.has(session.level) && !pending.has(session)) pending.set(session, new Map());
+    for (const [session, changes] of pending) this.#send(session, epoch, changes, false, toAll.get(session.level));
   }
 
   /** Says that nothing has changed up to this epoch. */
@@ -100,8 +108,12 @@ export class Views {
   }
 
   /** The frame is put together from texts that are JSON already. */
-  #send(session: Session, epoch: Epoch, changes: Changes, whole: boolean): void {
-    const [things, removed, refused]: [string[], string[], string[]] = [[], [], []];
+  #send(session: Session, epoch: Epoch, changes: Changes, whole: boolean, toAll?: Fragments): void {
+    const [things, removed, refused]: [string[], string[], string[]] = [
+      [...(toAll?.things ?? [])],
+      [...(toAll?.removed ?? [])],
+      [],
+    ];
     for (const [thing, rendered] of changes) {
       this.#record(session, thing, rendered);
       if (rendered === undefined) removed.push(JSON.stringify(thing));
