@@ -1,0 +1,150 @@
+/** The next step for a volume's jobs and schedules that follows from the rows alone (docs/internals/volume-backups.md). */
+import { isProven } from "../fence/state.ts";
+import { currentGeneration, isSettled } from "../generation/state.ts";
+import { isSameJson } from "../kernel/canonical-json.ts";
+import type { DomainEvent } from "../kernel/event.ts";
+import type { World } from "../kernel/world.ts";
+import { workloadOf } from "../placement/state.ts";
+import { candidateOf } from "../scheduler/eligibility.ts";
+import { answers, userOfVolume } from "../scheduler/replicas.ts";
+import * as jobEvents from "../volume-job/events.ts";
+import type { JobTask } from "../volume-job/shapes.ts";
+import { isOpen, volumeJobs, type VolumeJob } from "../volume-job/state.ts";
+import { VolumeBound, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
+import { volumes } from "../volume/state.ts";
+import { nextDueTime } from "../workload-spec/schedule.ts";
+import { workloads } from "../workload/state.ts";
+import { isRemoved } from "../workload/transitions.ts";
+import { dispatchOf, orderOn } from "./dispatch.ts";
+import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
+import { catalogOf, catalogs, isOfWorkload } from "./state.ts";
+import { declarationOf, needsData, policyOf, snapshotsOf, usesRepository } from "./target.ts";
+
+type Events = readonly DomainEvent[];
+
+const endedKept = 12;
+/** Due times further behind are merged into one job. */
+const backlogMs = 3_600_000;
+
+export const jobId = (volume: string, bits: string): string => `${volume}.${bits.slice(0, 8)}`;
+
+/** Oldest first. */
+export const jobsOf = (world: World, volume: string): readonly VolumeJob[] =>
+  world.by(volumeJobs, "volume", volume).toSorted((a, b) => a.row.requested.index - b.row.requested.index);
+
+/** Empty when there is nothing to do. `bits` name a new job. */
+export function reviewVolume(world: World, volume: string, now: number, bits: string): Events {
+  if (!isSettled(world)) return [];
+  const jobs = jobsOf(world, volume);
+  const steps = [
+    ...jobs.map((job) => () => stepOf(world, job)),
+    () => tidy(world, volume, jobs),
+    () => advanceSchedule(world, volume, "backup", now, bits),
+    () => advanceSchedule(world, volume, "snapshot", now, bits),
+  ];
+  return Iterator.from(steps)
+    .map((step) => step())
+    .find((events) => events.length > 0) ?? [];
+}
+
+export const failure = (id: string, fault: string): DomainEvent =>
+  jobEvents.VolumeJobEnded.of(id, { state: "failed", outcome: { fault } });
+export const cancellation = (id: string): DomainEvent => jobEvents.VolumeJobEnded.of(id, { state: "cancelled", outcome: {} });
+
+function stepOf(world: World, job: VolumeJob): Events {
+  const { id, row } = job;
+  if (!isOpen(row)) return [];
+  const fault = nodeFault(world, job) ?? (row.state === "swapping" ? null : volumeFault(world, job));
+  if (fault !== null) return [failure(id, fault)];
+  if (row.cancelling) return answers(world, row.node ?? "") ? [] : [cancellation(id)];
+  if (row.state === "staged") return swapObstacle(world, job) === null ? swap(world, job) : [];
+  const dispatch = row.state === "queued" ? dispatchOf(world, job) : {};
+  return "node" in dispatch ? [orderOn(world, job, String(dispatch.node))] : [];
+}
+
+/** A node that is only silent may still finish. */
+function nodeFault(world: World, { row: { order, state } }: VolumeJob): string | null {
+  if (order === null) return null;
+  const { node, incarnation } = order;
+  const advice = state === "swapping" ? "; the data may be the old or the new: restore again" : "";
+  if (candidateOf(world, node)?.incarnation !== incarnation) return `${node} is no node any more${advice}`;
+  return isProven(world, node, incarnation) ? `${node} is fenced${advice}` : null;
+}
+
+function volumeFault(world: World, { row: { volume, task, requested, order } }: VolumeJob): string | null {
+  const [row, workload] = [world.get(volumes, volume)?.row, world.get(workloads, workloadOf(volume))?.row];
+  if (!isOfWorkload(world, volume, requested.index) || workload?.wanted === "purged") return "its workload is purged";
+  if (order === null && usesRepository(task) && policyOf(world, volume, task).repository === undefined)
+    return "its workload has no repository any more";
+  if (task.kind === "restore") {
+    const declared = declarationOf(world, volume);
+    if (declared === undefined) return "its workload no longer has this volume";
+    return order !== null && order.driver !== declared.driver ? "the volume's driver has changed" : null;
+  }
+  if (!needsData(task)) return null;
+  if (row?.wanted !== "kept") return `${volume} is removed`;
+  if (order === null && candidateOf(world, row.node) === undefined) return `${volume} is on ${row.node}, which is no node any more`;
+  return order !== null && order.node !== row.node ? `${volume} has moved to ${row.node}` : null;
+}
+
+/** What a staged restore waits for. */
+export function swapObstacle(world: World, { row: { volume, node } }: VolumeJob): string | null {
+  const [row, writer] = [world.get(volumes, volume)?.row, userOfVolume(world, volume)?.row.node];
+  if (writer !== undefined)
+    return answers(world, writer)
+      ? `its instance on ${writer} is stopping`
+      : `nothing proves that ${writer} has stopped writing; first: aether fence ${writer} --because TEXT`;
+  if (row?.wanted === "deleted") return `${volume} is being deleted on ${row.node}`;
+  if (row?.promotion != null) return `the replica of ${volume} is being promoted`;
+  return answers(world, node ?? "") ? null : `${node} does not answer`;
+}
+
+/** The node becomes the primary first, so that it never holds restored data that its view tells it to set aside. */
+function swap(world: World, { id, row: { volume, tenant, order } }: VolumeJob): Events {
+  if (order === null) return [];
+  const [row, { node, driver, sizeBytes }] = [world.get(volumes, volume)?.row, order];
+  return [
+    ...(row === undefined ? [VolumeBound.of(volume, { node, driver, sizeBytes, tenant })] : []),
+    ...(row?.replica == null ? [] : [VolumeReplicaDropped.of(volume, { unwanted: false })]),
+    VolumeRestored.of(volume, { node }),
+    jobEvents.VolumeJobSwapOrdered.of(id, { generation: currentGeneration(world)?.generation ?? 1 }),
+  ];
+}
+
+/** The newest job of each kind stays, because it says whether that kind fails. */
+function tidy(world: World, volume: string, jobs: readonly VolumeJob[]): Events {
+  const ended = jobs.filter(({ row }) => !isOpen(row));
+  const newest = new Map(ended.map((job) => [job.row.task.kind, job]));
+  const kept = [...ended.slice(-endedKept), ...newest.values()].filter(({ row }) => isOfWorkload(world, volume, row.requested.index));
+  const events: DomainEvent[] = ended.filter((job) => !kept.includes(job)).map(({ id }) => jobEvents.VolumeJobForgotten.of(id, {}));
+  const catalog = world.get(catalogs, volume)?.row;
+  if (catalog === undefined) return events;
+  if (!isOfWorkload(world, volume, catalog.created)) events.push(VolumeBackupsForgotten.of(volume, {}));
+  else if (catalog.snapshots.length > snapshotsOf(world, volume).length)
+    events.push(VolumeSnapshotsListed.of(volume, { node: null, snapshots: [] }));
+  return events;
+}
+
+/** One entry requests the job of a due time and names the next, so no leader can skip or repeat one. */
+function advanceSchedule(world: World, volume: string, kind: "backup" | "snapshot", now: number, bits: string): Events {
+  const [schedule, known] = [scheduleOf(world, volume, kind), catalogOf(world, volume).next[kind]];
+  const advance = (after: number): DomainEvent => {
+    const at = schedule && nextDueTime(schedule, after);
+    return VolumeScheduleAdvanced.of(volume, { kind, next: schedule && at != null ? { schedule, at } : null });
+  };
+  if (!isSameJson(schedule, known?.schedule)) return [advance(now)];
+  if (known === null || now < known.at) return [];
+  if (jobsOf(world, volume).some(({ row }) => isOpen(row) && row.dueAt !== null && row.task.kind === kind)) return [];
+  return [request(world, jobId(volume, bits), { kind }, known.at), advance(Math.max(known.at, now - backlogMs))];
+}
+
+function scheduleOf(world: World, volume: string, kind: "backup" | "snapshot") {
+  const [row, workload] = [world.get(volumes, volume)?.row, world.get(workloads, workloadOf(volume))?.row];
+  const [policy, name] = [workload?.spec.backup, declarationOf(world, volume)?.name];
+  if (workload === undefined || isRemoved(workload.wanted) || row?.wanted !== "kept" || !row.used) return undefined;
+  if (name === undefined || policy?.volumes?.includes(name) === false) return undefined;
+  return kind === "backup" ? policy?.schedule : policy?.snapshotSchedule;
+}
+
+export const request = (world: World, id: string, task: JobTask, dueAt: number | null = null): DomainEvent =>
+  jobEvents.VolumeJobRequested.of(id, { task, tenant: world.get(workloads, workloadOf(id))?.row.spec.tenant ?? null, dueAt });

@@ -1,0 +1,28 @@
+/** What the rows say of a job's volume: its declaration, its policy and its snapshots. */
+import type { World } from "../kernel/world.ts";
+import { specOfVolume } from "../scheduler/replicas.ts";
+import type { JobTask, Snapshot } from "../volume-job/shapes.ts";
+import { volumes } from "../volume/state.ts";
+import { defaultBackupPolicy, type BackupPolicy } from "../workload-spec/backup.ts";
+import { catalogOf } from "./state.ts";
+
+export const declarationOf = (world: World, volume: string) =>
+  specOfVolume(world, volume)?.template.volumes.find(({ name }) => volume.endsWith(`.${name}`));
+
+export const usesRepository = ({ kind }: JobTask): boolean => ["backup", "verify", "list", "restore"].includes(kind);
+/** The others need only the repository, so any node can do them. */
+export const needsData = ({ kind }: JobTask): boolean => !["verify", "list", "restore"].includes(kind);
+
+/** Another volume's backups are in that one's repository, if its workload is still there. Tenants never share them. */
+export function policyOf(world: World, volume: string, task?: JobTask): BackupPolicy {
+  const own = specOfVolume(world, volume);
+  const source = task !== undefined && "from" in task ? specOfVolume(world, task.from) : undefined;
+  const isUsable = source?.backup?.repository !== undefined && source.tenant === own?.tenant;
+  return (isUsable ? source : own)?.backup ?? defaultBackupPolicy;
+}
+
+/** They stay behind when the volume goes on on another node. */
+export function snapshotsOf(world: World, volume: string): readonly Snapshot[] {
+  const [{ snapshots, snapshotsOn }, row] = [catalogOf(world, volume), world.get(volumes, volume)?.row];
+  return row?.wanted === "kept" && (snapshotsOn === null || snapshotsOn === row.node) ? snapshots : [];
+}

@@ -1,0 +1,13 @@
+import * as events from "../events.ts";
+
+const [id, at, location] = ["db.0.data", 1_800_000_000_000, "/mnt/backups"];
+const backup = { id: "b359aec7", at, bytes: 4_096, consistency: "hook" } as const;
+
+export const samples = [
+  events.VolumeScheduleAdvanced.of(id, { kind: "backup", next: { schedule: { cron: "30 2 * * *", timeZone: "UTC" }, at } }),
+  events.VolumeBackedUp.of(id, { location, backup }),
+  events.VolumeBackupsListed.of(id, { location, backups: [backup] }),
+  events.VolumeBackupsVerified.of(id, { percent: 10 }),
+  events.VolumeSnapshotsListed.of(id, { node: "a1", snapshots: [{ name: "old", at, consistency: "frozen", scheduled: false }] }),
+  events.VolumeBackupsForgotten.of(id, {}),
+];
