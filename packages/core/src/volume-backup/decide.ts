@@ -15,8 +15,10 @@ import { answers } from "../scheduler/replicas.ts";
 import { visibleWorkload } from "../scheduler/visibility.ts";
 import * as commands from "../volume-job/commands.ts";
 import { VolumeJobCancelOrdered, VolumeJobEnded, VolumeJobProgressed, VolumeJobStaged } from "../volume-job/events.ts";
-import { snapshotsMax, type JobTask, type Outcome } from "../volume-job/shapes.ts";
+import { snapshotsMax } from "../volume-job/limits.ts";
+import type { JobTask, Outcome } from "../volume-job/shapes.ts";
 import { isOpen, parentOf, replacesData, volumeJobs, type VolumeJob } from "../volume-job/state.ts";
+import { VolumeReplicaDropped } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
 import { award, dispatchOf } from "./dispatch.ts";
 import * as events from "./events.ts";
@@ -130,6 +132,9 @@ function ending(world: World, { id, row }: VolumeJob, outcome: Outcome, bits: st
   const state = fault === undefined ? "succeeded" : row.cancelling ? "cancelled" : "failed";
   const { backups: _backups, snapshots: _snapshots, ...short } = outcome;
   const news: DomainEvent[] = [VolumeJobEnded.of(id, { state, outcome: task.kind === "list" ? outcome : short })];
+  // A replica that was assigned during the swap may have copied the old data.
+  if (row.state === "swapping" && world.get(volumes, volume)?.row.replica != null)
+    news.push(VolumeReplicaDropped.of(volume, { unwanted: false }));
   if (snapshots !== undefined) {
     const known = snapshotsOf(world, volume).filter(({ name }) => name !== snapshot?.name);
     const all = [...known, ...(snapshot ? [{ ...snapshot, at, scheduled: dueAt !== null }] : [])];

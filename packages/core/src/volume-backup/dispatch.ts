@@ -11,12 +11,13 @@ import { candidateOf, ineligibility } from "../scheduler/eligibility.ts";
 import { accountOf } from "../scheduler/ledger.ts";
 import { answers, specOfVolume } from "../scheduler/replicas.ts";
 import { VolumeJobDelayed, VolumeJobOrdered } from "../volume-job/events.ts";
+import { faultCharsMax } from "../volume-job/limits.ts";
 import { parentOf, replacesData, volumeJobs, type VolumeJob } from "../volume-job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { backendOf } from "../workload-spec/backup.ts";
 import { needsOf } from "../workload-spec/needs.ts";
 import { catalogOf } from "./state.ts";
-import { declarationOf, needsData, policyOf, snapshotsOf } from "./target.ts";
+import { declarationOf, isBeingDeletedOn, needsData, policyOf, snapshotsOf } from "./target.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
 export type Dispatch = { readonly node: string } | { readonly among: readonly string[] | null } | { readonly waits: string };
@@ -27,6 +28,8 @@ export function dispatchOf(world: World, job: VolumeJob): Dispatch {
   if (first !== undefined && first.id !== job.id) return { waits: `job ${first.id} comes first` };
   const home = world.get(volumes, volume)?.row.node;
   const asked = task.kind === "restore" ? task.node : undefined;
+  if (task.kind === "restore" && answers(world, home ?? "") && isBeingDeletedOn(world, volume, home ?? ""))
+    return { waits: `${volume} is being deleted on ${home}` };
   if (asked !== undefined && asked !== home) return { among: [asked] };
   if (home === undefined || !answers(world, home)) {
     if (needsData(task) || asked !== undefined) return { waits: `${volume} is on ${home}, which does not answer` };
@@ -107,7 +110,7 @@ export function award(world: World, job: VolumeJob, bids: Readonly<Record<string
   const [best] = able.toSorted((a, b) => b.score - a.score);
   if (best !== undefined) return [orderOn(world, job, best.node)];
   const lacks = scored.slice(0, 3).map(({ node, score }) => `${node}: ${score}`);
-  const why = `no node can take it: ${lacks.join("; ") || "none matches the workload and answers"}`.slice(0, 600);
+  const why = `no node can take it: ${lacks.join("; ") || "none matches the workload and answers"}`.slice(0, faultCharsMax);
   return why === job.row.delay ? [] : [VolumeJobDelayed.of(job.id, { why })];
 }
 

@@ -1,7 +1,8 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
 import { Index, listOf, NodeName, Timestamp } from "../kernel/fields.ts";
-import { Backup, backupsListedMax, Snapshot, snapshotsMax } from "../volume-job/shapes.ts";
+import { backupsListedMax, snapshotsMax } from "../volume-job/limits.ts";
+import { Backup, Snapshot } from "../volume-job/shapes.ts";
 import { Location, Schedule } from "../workload-spec/backup.ts";
 
 const first = { v: 1, level: 4 } as const;

@@ -18,7 +18,7 @@ import { isRemoved } from "../workload/transitions.ts";
 import { dispatchOf, orderOn } from "./dispatch.ts";
 import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
 import { catalogOf, catalogs, isOfWorkload } from "./state.ts";
-import { declarationOf, needsData, policyOf, snapshotsOf, usesRepository } from "./target.ts";
+import { declarationOf, isBeingDeletedOn, needsData, policyOf, snapshotsOf, usesRepository } from "./target.ts";
 
 type Events = readonly DomainEvent[];
 
@@ -79,6 +79,7 @@ function volumeFault(world: World, { row: { volume, task, requested, order } }: 
   if (task.kind === "restore") {
     const declared = declarationOf(world, volume);
     if (declared === undefined) return "its workload no longer has this volume";
+    if (order !== null && isBeingDeletedOn(world, volume, order.node)) return `${volume} is removed`;
     return order !== null && order.driver !== declared.driver ? "the volume's driver has changed" : null;
   }
   if (!needsData(task)) return null;
@@ -94,7 +95,6 @@ export function swapObstacle(world: World, { row: { volume, node } }: VolumeJob)
     return answers(world, writer)
       ? `its instance on ${writer} is stopping`
       : `nothing proves that ${writer} has stopped writing; first: aether fence ${writer} --because TEXT`;
-  if (row?.wanted === "deleted") return `${volume} is being deleted on ${row.node}`;
   if (row?.promotion != null) return `the replica of ${volume} is being promoted`;
   return answers(world, node ?? "") ? null : `${node} does not answer`;
 }

@@ -1,7 +1,8 @@
 /** A volume's catalog: the backups and snapshots that the cluster knows of, and the next due times. Its id is the volume's. */
 import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Table, World } from "../kernel/world.ts";
-import { backupsListedMax, type Backup, type Snapshot } from "../volume-job/shapes.ts";
+import { backupsListedMax } from "../volume-job/limits.ts";
+import type { Backup, Snapshot } from "../volume-job/shapes.ts";
 import { workloads } from "../workload/state.ts";
 import type { Next, VolumeBackupEvent } from "./events.ts";
 

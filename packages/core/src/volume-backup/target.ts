@@ -26,3 +26,9 @@ export function snapshotsOf(world: World, volume: string): readonly Snapshot[] {
   const [{ snapshots, snapshotsOn }, row] = [catalogOf(world, volume), world.get(volumes, volume)?.row];
   return row?.wanted === "kept" && (snapshotsOn === null || snapshotsOn === row.node) ? snapshots : [];
 }
+
+/** The deletion would also take what is being restored there. */
+export function isBeingDeletedOn(world: World, volume: string, node: string): boolean {
+  const row = world.get(volumes, volume)?.row;
+  return row?.wanted === "deleted" && (row.node === node || row.driver === "shared");
+}

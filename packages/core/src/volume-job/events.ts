@@ -4,7 +4,8 @@ import { defineEvent, type EventOf } from "../kernel/define.ts";
 import { Index, listOf, NodeName, text, Timestamp } from "../kernel/fields.ts";
 import { BackupPolicy } from "../workload-spec/backup.ts";
 import { Bytes, Name, VolumeDriver } from "../workload-spec/spec.ts";
-import { Fault, JobTask, Outcome, Progress, SnapshotName, snapshotsMax } from "./shapes.ts";
+import { snapshotsMax } from "./limits.ts";
+import { Fault, JobTask, Outcome, Progress, SnapshotName } from "./shapes.ts";
 
 const first = { v: 1, level: 4 } as const;
 

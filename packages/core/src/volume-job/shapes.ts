@@ -1,17 +1,14 @@
 /** What is asked of a job on a volume, and what its node reports (docs/internals/volume-backups.md). */
 import * as Schema from "effect/Schema";
 import { hex, Index, listOf, matching, NodeName, text, Timestamp } from "../kernel/fields.ts";
+import { backupsListedMax, faultCharsMax, othersMax, snapshotNamePattern, snapshotsMax, volumeIdPattern } from "./limits.ts";
 
 const optional = Schema.optionalKey;
 
-export const VolumeId = matching(/^(?=.{5,128}$)[a-z][a-z0-9-]*\.[\w-]+\.[a-z][a-z0-9-]*$/, "WORKLOAD.SLOT.NAME");
-export const SnapshotName = matching(
-  /^[a-z0-9](?:[a-z0-9-]{0,30}[a-z0-9])?$/,
-  "1 to 32 lower-case letters, digits and inner hyphens",
-);
+export const VolumeId = matching(volumeIdPattern, "WORKLOAD.SLOT.NAME");
+export const SnapshotName = matching(snapshotNamePattern, "1 to 32 lower-case letters, digits and inner hyphens");
 export const BackupId = hex(8, 64);
-export const Fault = text(600);
-export const [backupsListedMax, snapshotsMax] = [200, 100];
+export const Fault = text(faultCharsMax);
 
 const kind = Schema.Literal;
 
@@ -51,7 +48,7 @@ export const Outcome = Schema.Struct({
   /** The newest, oldest first. */
   backups: optional(listOf(Backup, backupsListedMax)),
   /** Other volumes of its tenant that the repository has backups of. */
-  others: optional(listOf(VolumeId, 20)),
+  others: optional(listOf(VolumeId, othersMax)),
   verifiedPercent: optional(Index),
 });
 export type Outcome = typeof Outcome.Type;

@@ -40,7 +40,7 @@ export const BackupPolicy = Schema.Struct({
   before: optional(Hook),
   after: optional(Hook),
   hookTimeoutMs: between(100, 86_400_000),
-  /** Absent: `snapshot` where the driver takes one at once. */
+  /** For drivers that take a snapshot by copying. Absent: `live`. */
   method: optional(Method),
   maxPauseMs: between(0, 600_000),
   /** Options of `restic forget`. Empty: all backups are kept. */

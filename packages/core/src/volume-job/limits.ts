@@ -1,0 +1,5 @@
+/** What the shapes of jobs allow. An agent imports this without loading a Schema. */
+
+export const volumeIdPattern = /^(?=.{5,128}$)[a-z][a-z0-9-]*\.[\w-]+\.[a-z][a-z0-9-]*$/;
+export const snapshotNamePattern = /^[a-z0-9](?:[a-z0-9-]{0,30}[a-z0-9])?$/;
+export const [backupsListedMax, snapshotsMax, othersMax, faultCharsMax] = [200, 100, 20, 600];

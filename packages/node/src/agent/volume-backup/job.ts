@@ -1,0 +1,40 @@
+/** What the steps of one job are given. */
+import type { Outcome, Progress } from "@aether/core/volume-job/shapes";
+import type { JobOrder } from "@aether/core/volume-job/view";
+import type { Launcher } from "../runtime/launcher.ts";
+import type { DiskDriver, ExecRequest, Execution, Task } from "../runtime/runtime.ts";
+import type { Restic } from "./restic.ts";
+
+export interface Instances {
+  readonly launcher: Pick<Launcher, "locate">;
+  readonly exec: (task: string, request: ExecRequest) => Promise<Execution>;
+  readonly logFile: (task: string) => string | undefined;
+}
+
+export interface Job extends Instances {
+  readonly id: string;
+  /** As it was when this attempt began. */
+  readonly order: JobOrder;
+  readonly signal: AbortSignal;
+  /** An earlier attempt has begun, and may have left something. */
+  readonly isResumed: boolean;
+  /** Steps add what they have made, so that a later fault does not hide it. */
+  readonly outcome: { -readonly [K in keyof Outcome]: Outcome[K] };
+  readonly driver: () => Promise<DiskDriver>;
+  readonly restic: () => Promise<Restic>;
+  /** The task that has the volume. */
+  readonly writer: () => Task | undefined;
+  readonly say: (progress: Progress) => void;
+  /** Stores whether the second hook is still to run. */
+  readonly oweHook: (isOwed: boolean) => Promise<void>;
+  /** From now until the returned function is called, the start of an instance begins the job anew. */
+  readonly restartOnWriter: () => () => void;
+  /** Reports `staged`, and resolves when the swap is ordered, no task has the volume and its epoch mark is raised. */
+  readonly awaitSwap: () => Promise<void>;
+}
+
+/** restic's name for the origin of a backup. */
+export const hostOf = (volume: string, tenant: string | null): string => (tenant === null ? volume : `${volume}@${tenant}`);
+
+/** A machine's disk, in a folder volume and in every backup. */
+export const diskFile = "disk.raw";

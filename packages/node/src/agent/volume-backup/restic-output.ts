@@ -1,0 +1,69 @@
+/** Reads what restic prints. The formats are those of its manual, "Scripting". A repository may hold anything, so all is checked. */
+import type { Consistency } from "@aether/core/volume-job/shapes";
+
+/** One of restic's snapshots. */
+export interface Stored {
+  readonly id: string;
+  readonly at: number;
+  readonly host: string;
+  /** Of the tags `KEY=VALUE`. */
+  readonly tags: ReadonlyMap<string, string>;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const consistencies: readonly Consistency[] = ["stopped", "snapshot", "frozen", "hook"];
+const timeMax = 253_402_300_799_000;
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+const fieldsOf = (value: unknown): Fields => (typeof value === "object" && value !== null ? (value as Fields) : {});
+export const messageOf = (line: string): Fields => fieldsOf(parsed(line));
+export const countOf = (value: unknown): number => (Number.isSafeInteger(value) && Number(value) > 0 ? Number(value) : 0);
+export const shortId = (value: unknown): string | undefined =>
+  typeof value === "string" ? /^[0-9a-f]{8}/.exec(value)?.[0] : undefined;
+
+/** Of `restic snapshots --json`, oldest first. */
+export function storedIn(text: string): readonly Stored[] {
+  const list = parsed(text);
+  if (list !== null && !Array.isArray(list)) throw new Error("restic has printed no list of backups");
+  const all = ((list ?? []) as readonly unknown[]).map(fieldsOf).flatMap(({ id, time, hostname: host, tags }): Stored[] => {
+    const at = typeof time === "string" ? Date.parse(time) : Number.NaN;
+    if (typeof id !== "string" || !/^[0-9a-f]{64}$/.test(id) || typeof host !== "string" || !(at >= 0 && at <= timeMax)) return [];
+    const pairs = (Array.isArray(tags) ? tags : []).flatMap((tag) => (typeof tag === "string" ? [tag.split("=")] : []));
+    return [{ id, at, host, tags: new Map(pairs.map(([key = "", value = ""]) => [key, value])) }];
+  });
+  return all.toSorted((a, b) => a.at - b.at);
+}
+
+export const consistencyOf = ({ tags }: Stored): Consistency =>
+  consistencies.find((each) => each === tags.get("consistency")) ?? "none";
+
+const remedies: readonly (readonly [RegExp, string])[] = [
+  [/wrong password or no key found/, "the password does not open the repository; check the secret that `password` names"],
+  [/Host key verification failed/, "the server's key is not `host_key`"],
+  [/Permission denied \(/, "the server refuses the user or `ssh_key`"],
+  [/no space left on device|disk quota exceeded/i, "a disk is full; make room, and try again"],
+];
+
+/** Cause and remedy, from the end of restic's standard error. */
+export function faultIn(errors: string): string {
+  const lines = errors.split(/[\r\n]+/).filter((line) => line.trim() !== "");
+  const known = remedies.flatMap(([pattern, remedy]) => lines.flatMap((line) => (pattern.test(line) ? { line, remedy } : [])))[0];
+  const fatal = lines.findLastIndex((line) => line.startsWith("Fatal: "));
+  const last = fatal < 0 ? lines.slice(-2) : lines.slice(Math.max(0, fatal - 1), fatal + 1);
+  const words = (known ? known.line : last.join("; ")).replaceAll(/[\s\p{Cc}]+/gu, " ").slice(-350);
+  return known ? `${known.remedy} (${words})` : words;
+}
+
+export const isLocked = (errors: string): boolean => errors.includes("repository is already locked");
+
+/** restic asks "Is there a repository…" after any failure to read `config`, also that of a wrong key or a dead server. */
+export const isMissing = (errors: string): boolean =>
+  /unable to open config file: .*(?:no such file or directory|does not exist)/i.test(errors);

@@ -1,0 +1,167 @@
+/** Runs restic on one repository. Secrets reach it through its environment and a file in memory, and are cut out of its messages. */
+import { spawn } from "node:child_process";
+import { addAbortListener } from "node:events";
+import { createReadStream } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Repository } from "@aether/core/workload-spec/backup";
+import { lackOfProgram } from "../runtime/process.ts";
+import { toolEnvironment } from "../runtime/tool.ts";
+import { faultIn, isLocked, isMissing, storedIn, type Stored } from "./restic-output.ts";
+
+export interface ResticSetting {
+  readonly repository: Repository;
+  /** The value of a `${secrets:…}`. */
+  readonly secret: (reference: string) => Promise<string>;
+  /** A private folder in memory, and one on disk for restic's cache. */
+  readonly runFolder: string;
+  readonly cacheFolder: string;
+  readonly signal: AbortSignal;
+  readonly onLocked: () => void;
+}
+
+export interface Call {
+  readonly cwd?: string;
+  /** Paths of what it reads, and the descriptor that it writes to. */
+  readonly input?: string;
+  readonly output?: number;
+  readonly onLine?: (line: string) => void;
+  readonly onStart?: (pid: number) => void;
+}
+
+export class ResticError extends Error {
+  readonly code: number | null;
+  /** The end of its standard error, without secrets. */
+  readonly errors: string;
+  constructor(verb: string, code: number | null, errors: string) {
+    super(`restic ${verb} failed: ${faultIn(errors) || `it ended with ${code ?? "a signal"}`}`);
+    [this.code, this.errors] = [code, errors];
+  }
+}
+
+export const lacksRepository = (error: unknown): boolean => error instanceof ResticError && isMissing(error.errors);
+
+/** restic takes another computer's lock for stale after 30 minutes. */
+const lockedMsMax = 45 * 60_000;
+const [retryMs, retryMsMax] = [250, 15_000];
+const killMs = 5_000;
+const [errorCharsMax, outputCharsMax] = [64 * 1024, 64 * 2 ** 20];
+
+export class Restic {
+  readonly #s: ResticSetting;
+  readonly #environment: Record<string, string>;
+  readonly #options: string[] = [];
+  readonly #secrets: string[] = [];
+
+  static async open(setting: ResticSetting): Promise<Restic> {
+    const isSftp = setting.repository.location.startsWith("sftp:");
+    for (const [program, from] of Object.entries({ restic: "restic", setpriv: "util-linux", ...(isSftp && { ssh: "openssh-client" }) }))
+      if ((await lackOfProgram(program, toolEnvironment()["PATH"])) !== null)
+        throw new Error(`${program} is not installed on this node; there: apt install ${from}`);
+    const restic = new Restic(setting);
+    const { password, accessKey, secretKey } = setting.repository;
+    const variables = { RESTIC_PASSWORD: password, AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey };
+    for (const [name, reference] of Object.entries(variables))
+      if (reference !== undefined) restic.#environment[name] = await restic.#secret(reference);
+    if (isSftp) await restic.#configureSsh();
+    return restic;
+  }
+
+  private constructor(setting: ResticSetting) {
+    const { location, region } = setting.repository;
+    this.#s = setting;
+    this.#environment = {
+      PATH: toolEnvironment()["PATH"] ?? "",
+      LC_ALL: "C",
+      RESTIC_REPOSITORY: location,
+      RESTIC_CACHE_DIR: setting.cacheFolder,
+      RESTIC_PROGRESS_FPS: "1",
+      ...(region !== undefined && { AWS_DEFAULT_REGION: region }),
+    };
+  }
+
+  /** Resolves with its output. It waits for the locks of others, and removes those of processes that have died. */
+  async run(words: readonly string[], call: Call = {}): Promise<string> {
+    const until = performance.now() + lockedMsMax;
+    for (let tries = 0; ; tries += 1) {
+      try {
+        return await this.#once(words, call);
+      } catch (error) {
+        if (!(error instanceof ResticError) || !isLocked(error.errors) || performance.now() > until) throw error;
+      }
+      await this.#once(["unlock"], {});
+      if (tries === 0) continue;
+      this.#s.onLocked();
+      await sleep(Math.min(retryMsMax, retryMs * 2 ** tries) * (0.5 + Math.random()), undefined, { signal: this.#s.signal });
+    }
+  }
+
+  /** Oldest first. It takes no lock, so it also works during a prune and with keys that only read. */
+  async list(...filter: readonly string[]): Promise<readonly Stored[]> {
+    return storedIn(await this.run(["snapshots", "--json", "--no-lock", ...filter]));
+  }
+
+  async #secret(reference: string): Promise<string> {
+    const value = await this.#s.secret(reference);
+    if (value.includes("\0")) throw new Error(`${reference} holds a NUL character, which a program cannot be given`);
+    this.#secrets.push(value, encodeURIComponent(value.toWellFormed()));
+    return value;
+  }
+
+  /** Nothing of the node's own settings, keys or known hosts counts. */
+  async #configureSsh(): Promise<void> {
+    const { location, sshKey = "", hostKey } = this.#s.repository;
+    const [, user, host = "", port = "22"] =
+      /^sftp:\/\/([^@]+)@(\[.*\]|[^:/]+)(?::(\d+))?/.exec(location) ?? /^sftp:([^@]+)@([^:]+)/.exec(location) ?? [];
+    const [key, known] = [join(this.#s.runFolder, "key"), join(this.#s.runFolder, "known_hosts")];
+    await writeFile(key, `${(await this.#secret(sshKey)).replaceAll("\r\n", "\n")}\n`, { mode: 0o600 });
+    await writeFile(known, `repository ${hostKey}\n`);
+    const options = {
+      BatchMode: "yes",
+      IdentitiesOnly: "yes",
+      StrictHostKeyChecking: "yes",
+      HostKeyAlias: "repository",
+      UserKnownHostsFile: known,
+      GlobalKnownHostsFile: "/dev/null",
+      ConnectTimeout: 30,
+      ServerAliveInterval: 30,
+    };
+    const settings = Object.entries(options).map(([name, value]) => `-o ${name}=${value}`);
+    const target = `-l ${user} -p ${port} ${host.replace(/^\[(.*)\]$/, "$1")}`;
+    this.#options.push("--option", `sftp.command=ssh -F /dev/null -i ${key} ${settings.join(" ")} ${target} -s sftp`);
+  }
+
+  /** On SIGINT restic removes its lock. It gets that signal also when the agent dies. */
+  async #once(words: readonly string[], { cwd = "/", input, output, onLine, onStart }: Call): Promise<string> {
+    const { signal } = this.#s;
+    signal.throwIfAborted();
+    const child = spawn("setpriv", ["--pdeathsig", "INT", "restic", ...this.#options, ...words], {
+      cwd,
+      env: this.#environment,
+      stdio: [input === undefined ? "ignore" : "pipe", output ?? "pipe", "pipe"],
+    });
+    let [printed, errors, unread] = ["", "", undefined as Error | undefined];
+    const end = (): void => {
+      child.kill("SIGINT");
+      setTimeout(() => (child.kill("SIGKILL"), child.stderr?.destroy()), killMs).unref();
+    };
+    const source = input === undefined ? undefined : createReadStream(input, { highWaterMark: 2 ** 20 });
+    // After a failed read its input stays open: restic would take the end for that of the data.
+    if (child.stdin) source?.on("error", (error) => ((unread = error), end())).pipe(child.stdin.on("error", () => undefined));
+    child.stderr?.setEncoding("utf8").on("data", (text: string) => (errors = (errors + text).slice(-errorCharsMax)));
+    if (child.stdout && onLine) createInterface({ input: child.stdout }).on("line", onLine);
+    else child.stdout?.setEncoding("utf8").on("data", (text: string) => (printed += printed.length < outputCharsMax ? text : ""));
+    if (child.pid !== undefined) onStart?.(child.pid);
+    const listener = addAbortListener(signal, end);
+    const code = await new Promise<number | null>((resolve, reject) => child.once("close", resolve).once("error", reject)).finally(() => {
+      listener[Symbol.dispose]();
+      source?.destroy();
+    });
+    signal.throwIfAborted();
+    if (unread !== undefined) throw unread;
+    if (code === 0) return printed;
+    throw new ResticError(words[0] ?? "", code, this.#secrets.reduce((text, secret) => text.replaceAll(secret, "[secret]"), errors));
+  }
+}
