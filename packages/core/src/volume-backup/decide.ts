@@ -51,7 +51,10 @@ export const volumeJobRules = [
         : false;
     const job = jobId(id, context.bits);
     const cancelled = replacesData(task) || task.kind === "list" ? open.filter(isInTheWay) : [];
-    return { events: [...cancelled.map((each) => VolumeJobCancelOrdered.of(each.id, {})), request(world, job, task)], answer: { job } };
+    return {
+      events: [...cancelled.map((each) => VolumeJobCancelOrdered.of(each.id, {})), request(world, job, task)],
+      answer: { job },
+    };
   }),
   commands.CancelVolumeJob.decidedBy((world, { id }, context) => {
     const row = world.get(volumeJobs, id)?.row;
@@ -70,8 +73,11 @@ export const volumeJobRules = [
     const { row } = job;
     if (candidateOf(world, actor.name)?.incarnation !== row.order?.incarnation) return nothing;
     if ("outcome" in state) return { events: ending(world, job, state.outcome, bits) };
-    if ("staged" in state) return row.state === "running" && replacesData(row.task) ? { events: [VolumeJobStaged.of(id, {})] } : nothing;
-    return isNewer(stamp, row.report?.stamp) ? { events: [VolumeJobProgressed.of(id, { stamp, progress: state.progress })] } : nothing;
+    if ("staged" in state)
+      return row.state === "running" && replacesData(row.task) ? { events: [VolumeJobStaged.of(id, {})] } : nothing;
+    return isNewer(stamp, row.report?.stamp)
+      ? { events: [VolumeJobProgressed.of(id, { stamp, progress: state.progress })] }
+      : nothing;
   }),
   commands.ReviewVolumeJobs.decidedBy((world, { id }, { at, bits }) => ({ events: reviewVolume(world, id, at, bits) })),
   commands.AssignVolumeJob.decidedBy((world, { id, bids }) => {
@@ -103,13 +109,22 @@ function taskRefusal(world: World, workload: Workload, id: string, task: JobTask
     : reject("too_large", `${id} has ${ownSnapshotsMax} snapshots`, `first: aether volume remove ${id} --snapshot NAME`);
 }
 
-function restoreRefusal(world: World, { id: name, row: { spec } }: Workload, id: string, node: string | undefined): Rejection | null {
+function restoreRefusal(
+  world: World,
+  { id: name, row: { spec } }: Workload,
+  id: string,
+  node: string | undefined,
+): Rejection | null {
   const [declared, row] = [declarationOf(world, id), world.get(volumes, id)?.row];
   if (declared === undefined) return reject("conflict", `workload ${name} no longer has this volume`, "add it to [[volumes]]");
   if (spec.type === "daemon") {
     const slot = parentOf(id).slice(name.length + 1);
     if (node === undefined ? row === undefined || !answers(world, slot) : node !== slot)
-      return reject("conflict", `the volume of a daemon stays on ${slot}`, `add --node ${slot}, or restore another with --from ${id}`);
+      return reject(
+        "conflict",
+        `the volume of a daemon stays on ${slot}`,
+        `add --node ${slot}, or restore another with --from ${id}`,
+      );
   }
   if (node !== undefined) {
     const candidate = candidateOf(world, node);
@@ -139,7 +154,9 @@ function ending(world: World, { id, row }: VolumeJob, outcome: Outcome, bits: st
     const known = snapshotsOf(world, volume).filter(({ name }) => name !== snapshot?.name);
     const all = [...known, ...(snapshot ? [{ ...snapshot, at, scheduled: dueAt !== null }] : [])];
     const present = all.filter(({ name }) => snapshots.includes(name)).slice(-snapshotsMax);
-    news.push(events.VolumeSnapshotsListed.of(volume, { node: order?.driver === "shared" ? null : row.node, snapshots: present }));
+    news.push(
+      events.VolumeSnapshotsListed.of(volume, { node: order?.driver === "shared" ? null : row.node, snapshots: present }),
+    );
   }
   if (location === undefined) return news;
   if (backups !== undefined && (task.kind !== "list" || task.from === volume))

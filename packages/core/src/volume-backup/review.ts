@@ -42,9 +42,11 @@ export function reviewVolume(world: World, volume: string, now: number, bits: st
     () => advanceSchedule(world, volume, "backup", now, bits),
     () => advanceSchedule(world, volume, "snapshot", now, bits),
   ];
-  return Iterator.from(steps)
-    .map((step) => step())
-    .find((events) => events.length > 0) ?? [];
+  for (const step of steps) {
+    const events = step();
+    if (events.length > 0) return events;
+  }
+  return [];
 }
 
 export const failure = (id: string, fault: string): DomainEvent =>
@@ -84,7 +86,8 @@ function volumeFault(world: World, { row: { volume, task, requested, order } }: 
   }
   if (!needsData(task)) return null;
   if (row?.wanted !== "kept") return `${volume} is removed`;
-  if (order === null && candidateOf(world, row.node) === undefined) return `${volume} is on ${row.node}, which is no node any more`;
+  if (order === null && candidateOf(world, row.node) === undefined)
+    return `${volume} is on ${row.node}, which is no node any more`;
   return order !== null && order.node !== row.node ? `${volume} has moved to ${row.node}` : null;
 }
 
@@ -115,8 +118,12 @@ function swap(world: World, { id, row: { volume, tenant, order } }: VolumeJob): 
 function tidy(world: World, volume: string, jobs: readonly VolumeJob[]): Events {
   const ended = jobs.filter(({ row }) => !isOpen(row));
   const newest = new Map(ended.map((job) => [job.row.task.kind, job]));
-  const kept = [...ended.slice(-endedKept), ...newest.values()].filter(({ row }) => isOfWorkload(world, volume, row.requested.index));
-  const events: DomainEvent[] = ended.filter((job) => !kept.includes(job)).map(({ id }) => jobEvents.VolumeJobForgotten.of(id, {}));
+  const kept = [...ended.slice(-endedKept), ...newest.values()].filter(({ row }) =>
+    isOfWorkload(world, volume, row.requested.index),
+  );
+  const events: DomainEvent[] = ended
+    .filter((job) => !kept.includes(job))
+    .map(({ id }) => jobEvents.VolumeJobForgotten.of(id, {}));
   const catalog = world.get(catalogs, volume)?.row;
   if (catalog === undefined) return events;
   if (!isOfWorkload(world, volume, catalog.created)) events.push(VolumeBackupsForgotten.of(volume, {}));

@@ -18,5 +18,9 @@ export function backupPolicyRefusal(world: World, actor: Identity, id: string, {
   if (tenantOf(actor) === undefined || backup.repository === undefined) return null;
   return isSameJson(backup.repository, world.get(workloads, id)?.row.spec.backup?.repository)
     ? null
-    : reject("forbidden", "a tenant's people may not choose the repository or its keys", "ask an operator of the cluster to run this file");
+    : reject(
+        "forbidden",
+        "a tenant's people may not choose the repository or its keys",
+        "ask an operator of the cluster to run this file",
+      );
 }

@@ -36,7 +36,12 @@ const keys = {
   before: key(is.command, '"pg_dumpall -f data/dump.sql"', "none", "Runs inside the instance first. It must exit with 0."),
   after: key(is.command, '"rm -f data/dump.sql"', "none", "Runs inside the instance afterwards, also after a failure."),
   hook_timeout: key(is.duration(100), '"1h"', '`"10m"`', "Then a hook is killed, and has failed."),
-  method: key(is.oneOf(Method), '"snapshot"', "live", "Whether the backup of a folder reads the live files, or a copy made while the instance is frozen."),
+  method: key(
+    is.oneOf(Method),
+    '"snapshot"',
+    "live",
+    "Whether the backup of a folder reads the live files, or a copy made while the instance is frozen.",
+  ),
   max_pause: key(is.duration(0, 600_000), '"20s"', '`"5s"`', "How long the instance may be frozen while a snapshot is copied."),
   keep_last: keep(3, "Keeps so many of the newest backups. Without any such rule, all are kept."),
   keep_hourly: keep(24, "Keeps the last backup of so many hours that have one."),
@@ -48,7 +53,10 @@ const keys = {
   verify_percent: key(is.whole(0, 100), "100", "`10`", "The share of the repository that is read back after each backup."),
 };
 
-export const backupSection = { doc: "[Snapshots and backups](volume-backups.md) of the volumes. A change restarts nothing.", keys };
+export const backupSection = {
+  doc: "[Snapshots and backups](volume-backups.md) of the volumes. A change restarts nothing.",
+  keys,
+};
 
 type Written = { readonly [N in keyof typeof keys]?: (typeof keys)[N]["schema"]["Type"] };
 

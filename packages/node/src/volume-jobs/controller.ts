@@ -6,7 +6,7 @@ import { generations, isSettled } from "@aether/core/generation/state";
 import type { Command } from "@aether/core/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
 import type { World } from "@aether/core/kernel/world";
-import { placements, workloadOf } from "@aether/core/placement/state";
+import { placements } from "@aether/core/placement/state";
 import { specOfVolume } from "@aether/core/scheduler/replicas";
 import { dispatchOf, requestOf } from "@aether/core/volume-backup/dispatch";
 import { reviewVolume } from "@aether/core/volume-backup/review";
@@ -15,7 +15,6 @@ import { AssignVolumeJob, ReviewVolumeJobs } from "@aether/core/volume-job/comma
 import { parentOf, volumeJobs, type VolumeJob } from "@aether/core/volume-job/state";
 import { volumes } from "@aether/core/volume/state";
 import { workloads } from "@aether/core/workload/state";
-import { reasonOf } from "../agent/work/record.ts";
 import { bidRulesOf } from "../auctions/announcement.ts";
 import { Candidates } from "../auctions/candidates.ts";
 import type { AuctionPorts } from "../auctions/controller.ts";
@@ -37,6 +36,8 @@ class VolumeJobs implements Reconciler {
   readonly #candidates: Candidates;
   /** Jobs that need bids, and when to ask. Infinity while the nodes are being asked. */
   readonly #homeless = new Map<string, number>();
+  /** The next pass throws them, so that the runner logs them and backs off. */
+  readonly #errors: unknown[] = [];
 
   constructor(context: ControllerContext, ports: AuctionPorts) {
     [this.#context, this.#p, this.#world] = [context, ports, context.world];
@@ -44,6 +45,7 @@ class VolumeJobs implements Reconciler {
   }
 
   reconcile(wakeup: Wakeup, now: number): readonly Command[] {
+    if (this.#errors.length > 0) throw this.#errors.pop();
     const world = this.#world;
     if (!isSettled(world)) return [];
     const commands: Command[] = [];
@@ -71,7 +73,10 @@ class VolumeJobs implements Reconciler {
     const changed = ({ name }: { readonly name: string }) => changedIds(wakeup, name);
     const ofJobs = (jobs: Iterable<VolumeJob>) => Array.from(jobs, ({ row }) => row.volume);
     if (wakeup.sweep || changed(generations).length > 0)
-      return [...[...world.all(volumes), ...world.all(catalogs)].map(({ id }) => id), ...ofJobs(world.all(volumeJobs))].toSorted();
+      return [
+        ...[...world.all(volumes), ...world.all(catalogs)].map(({ id }) => id),
+        ...ofJobs(world.all(volumeJobs)),
+      ].toSorted();
     // Any job may wait for a node, or for another job's end.
     const hasEnded = changed(volumeJobs).some((id) => world.get(volumeJobs, id)?.row.endedAt != null);
     const isNews = hasEnded || changed(agents).length > 0 || changed(fences).length > 0;
@@ -103,7 +108,7 @@ class VolumeJobs implements Reconciler {
       const bids = Object.fromEntries(names.map((name) => [name, replies.find((reply) => reply.name === name)?.body ?? null]));
       await this.#context.submit(AssignVolumeJob.of(job.id, { bids }));
     } catch (error) {
-      this.#context.log.warn("volume-job-unassigned", { workload: workloadOf(job.id), why: reasonOf(error) });
+      this.#errors.push(error);
     } finally {
       this.#homeless.set(job.id, this.#p.timers.now() + retryMs);
       this.#context.wake();

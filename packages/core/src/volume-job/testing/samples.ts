@@ -6,7 +6,11 @@ const policy = { ...defaultBackupPolicy, repository: { location: "/mnt/backups",
 const terms = { node: "a1", incarnation: 7, driver: "folder", sizeBytes: 2 ** 30, machine: false } as const;
 
 export const samples = [
-  events.VolumeJobRequested.of(id, { task: { kind: "restore", from: "db.0.data", backup: "b359aec7" }, tenant: null, dueAt: null }),
+  events.VolumeJobRequested.of(id, {
+    task: { kind: "restore", from: "db.0.data", backup: "b359aec7" },
+    tenant: null,
+    dueAt: null,
+  }),
   events.VolumeJobDelayed.of(id, { why: "a1: restic is not installed" }),
   events.VolumeJobOrdered.of(id, { terms: { ...terms, policy, cluster: "ab".repeat(16), mayInit: false, expired: [] } }),
   events.VolumeJobProgressed.of(id, {

@@ -28,7 +28,11 @@ export async function backUp(job: Job): Promise<void> {
   try {
     const consistency = await takeSnapshot(job, backupSnapshot);
     const opened = await driver.openSnapshot(volume, backupSnapshot);
-    await store(job, restic, opened, consistency).finally(() => opened.close());
+    try {
+      await store(job, restic, opened, consistency);
+    } finally {
+      await opened.close();
+    }
   } finally {
     await driver.deleteSnapshot(volume, backupSnapshot);
   }
@@ -41,7 +45,8 @@ async function store(job: Job, restic: Restic, disk: Disk, consistency: Consiste
   } catch (error) {
     if (!lacksRepository(error)) throw error;
     const refresh = `aether volume backups ${job.order.volume} --refresh`;
-    if (!job.order.mayInit) throw new Error(`the repository ${location} is gone; mount it, or to begin anew: ${refresh}`, { cause: error });
+    if (!job.order.mayInit)
+      throw new Error(`the repository ${location} is gone; mount it, or to begin anew: ${refresh}`, { cause: error });
     if (location.startsWith("/") && !(await isFolder(location)))
       throw new Error(`this node has no folder ${location}; make or mount it there`, { cause: error });
     job.say({ step: "making the repository" });

@@ -39,7 +39,8 @@ async function runHook(job: Job, name: string, command: readonly string[], signa
   let printed = "";
   const outputs = [execution.stdout, execution.stderr];
   execution.stdin.end();
-  for (const output of outputs) output.on("data", (chunk: Buffer) => (printed = (printed + chunk.toString()).slice(-loggedCharsMax)));
+  for (const output of outputs)
+    output.on("data", (chunk: Buffer) => (printed = (printed + chunk.toString()).slice(-loggedCharsMax)));
   const late = AbortSignal.timeout(hookTimeoutMs);
   const over = Promise.withResolvers<null>();
   const listener = addAbortListener(AbortSignal.any([late, ...(signal ? [signal] : [])]), () => {
@@ -51,7 +52,8 @@ async function runHook(job: Job, name: string, command: readonly string[], signa
   if (code === 0) return;
   await Promise.race([Promise.allSettled(outputs.map((output) => finished(output))), sleep(200)]);
   const log = job.logFile(task?.id ?? "");
-  if (log !== undefined && printed !== "") await appendFile(log, `aether: the ${name} hook printed: ${printed.trimEnd()}\n`).catch(() => undefined);
+  if (log !== undefined && printed !== "")
+    await appendFile(log, `aether: the ${name} hook printed: ${printed.trimEnd()}\n`).catch(() => undefined);
   const why = late.aborted ? `took more than ${spanText(hookTimeoutMs)}; raise hook_timeout` : `exited with code ${code}`;
   throw new Error(`the ${name} hook ${why}; its output is in: aether logs ${task?.workload}.${task?.slot}`);
 }

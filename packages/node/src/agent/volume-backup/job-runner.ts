@@ -92,7 +92,8 @@ export class JobRunner {
   /** Only backups and verifications wait for a slot. */
   async #inTurn(slots: Slots): Promise<Outcome> {
     const { signal } = this.#ending;
-    if (!["backup", "verify"].includes(this.#order.task.kind) || this.#record?.owesHook === true || signal.aborted) return this.#attempts();
+    if (!["backup", "verify"].includes(this.#order.task.kind) || this.#record?.owesHook === true || signal.aborted)
+      return this.#attempts();
     const done: Outcome[] = [];
     const waiting = setTimeout(() => this.#say({ step: "waiting for other jobs of this node" }), 0);
     await slots.run(async () => {
@@ -124,10 +125,12 @@ export class JobRunner {
       await carryOut(job);
     } catch (error) {
       const fault = reasonOf(job.signal.aborted ? job.signal.reason : error);
-      job.outcome.fault = job.outcome.fault === undefined || restart.signal.aborted ? fault : `${fault}; also ${job.outcome.fault}`;
+      job.outcome.fault =
+        job.outcome.fault === undefined || restart.signal.aborted ? fault : `${fault}; also ${job.outcome.fault}`;
     }
     clearTimeout(late);
-    if (["snapshot", "remove-snapshot", "rollback"].includes(job.order.task.kind)) await noteSnapshots(job).catch(() => undefined);
+    if (["snapshot", "remove-snapshot", "rollback"].includes(job.order.task.kind))
+      await noteSnapshots(job).catch(() => undefined);
     await removeTree(runPath(this.#place)).catch(() => undefined);
     const { fault } = job.outcome;
     return { ...job.outcome, ...(fault !== undefined && { fault: fault.slice(0, faultCharsMax).toWellFormed() }) };
@@ -156,7 +159,7 @@ export class JobRunner {
       say: (progress) => this.#say(progress),
       oweHook: (owesHook) => this.#save({ owesHook }),
       restartOnWriter: () => {
-        const look = (): void => void (this.#writer && restart.abort(writerStarted));
+        const look = (): void => (this.#writer === undefined ? undefined : restart.abort(writerStarted));
         this.#changes.on("change", look);
         return () => void this.#changes.off("change", look);
       },

@@ -60,7 +60,9 @@ export class VolumeJobs {
 
   /** Receipts by thing. */
   get states(): Readonly<Record<string, JobReport>> {
-    return Object.fromEntries([...this.#runners].flatMap(([id, { runner }]) => (runner.report ? [[prefix + id, runner.report]] : [])));
+    return Object.fromEntries(
+      [...this.#runners].flatMap(([id, { runner }]) => (runner.report ? [[prefix + id, runner.report]] : [])),
+    );
   }
 
   async close(): Promise<void> {

@@ -13,7 +13,9 @@ export async function list(job: Job, from: string): Promise<void> {
   });
   job.outcome.backups = listed(all.filter(({ host }) => host === hostOf(from, tenant)));
   const volumes = all.flatMap(({ host }) => host.split("@", 1).filter((volume) => host === hostOf(volume, tenant)));
-  job.outcome.others = [...new Set(volumes)].filter((volume) => volume !== from && volumeIdPattern.test(volume)).slice(0, othersMax);
+  job.outcome.others = [...new Set(volumes)]
+    .filter((volume) => volume !== from && volumeIdPattern.test(volume))
+    .slice(0, othersMax);
 }
 
 /** Old backups go only after the repository has passed, and only those that this cluster has made. */
@@ -32,4 +34,6 @@ export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
 }
 
 const listed = (stored: readonly Stored[]) =>
-  stored.slice(-backupsListedMax).map((each) => ({ id: each.id.slice(0, 8), at: each.at, bytes: null, consistency: consistencyOf(each) }));
+  stored
+    .slice(-backupsListedMax)
+    .map((each) => ({ id: each.id.slice(0, 8), at: each.at, bytes: null, consistency: consistencyOf(each) }));

@@ -35,7 +35,8 @@ export function storedIn(text: string): readonly Stored[] {
   if (list !== null && !Array.isArray(list)) throw new Error("restic has printed no list of backups");
   const all = ((list ?? []) as readonly unknown[]).map(fieldsOf).flatMap(({ id, time, hostname: host, tags }): Stored[] => {
     const at = typeof time === "string" ? Date.parse(time) : Number.NaN;
-    if (typeof id !== "string" || !/^[0-9a-f]{64}$/.test(id) || typeof host !== "string" || !(at >= 0 && at <= timeMax)) return [];
+    if (typeof id !== "string" || !/^[0-9a-f]{64}$/.test(id) || typeof host !== "string" || !(at >= 0 && at <= timeMax))
+      return [];
     const pairs = (Array.isArray(tags) ? tags : []).flatMap((tag) => (typeof tag === "string" ? [tag.split("=")] : []));
     return [{ id, at, host, tags: new Map(pairs.map(([key = "", value = ""]) => [key, value])) }];
   });

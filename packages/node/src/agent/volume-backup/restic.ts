@@ -57,7 +57,11 @@ export class Restic {
 
   static async open(setting: ResticSetting): Promise<Restic> {
     const isSftp = setting.repository.location.startsWith("sftp:");
-    for (const [program, from] of Object.entries({ restic: "restic", setpriv: "util-linux", ...(isSftp && { ssh: "openssh-client" }) }))
+    for (const [program, from] of Object.entries({
+      restic: "restic",
+      setpriv: "util-linux",
+      ...(isSftp && { ssh: "openssh-client" }),
+    }))
       if ((await lackOfProgram(program, toolEnvironment()["PATH"])) !== null)
         throw new Error(`${program} is not installed on this node; there: apt install ${from}`);
     const restic = new Restic(setting);
@@ -155,13 +159,19 @@ export class Restic {
     else child.stdout?.setEncoding("utf8").on("data", (text: string) => (printed += printed.length < outputCharsMax ? text : ""));
     if (child.pid !== undefined) onStart?.(child.pid);
     const listener = addAbortListener(signal, end);
-    const code = await new Promise<number | null>((resolve, reject) => child.once("close", resolve).once("error", reject)).finally(() => {
+    const code = await new Promise<number | null>((resolve, reject) =>
+      child.once("close", resolve).once("error", reject),
+    ).finally(() => {
       listener[Symbol.dispose]();
       source?.destroy();
     });
     signal.throwIfAborted();
     if (unread !== undefined) throw unread;
     if (code === 0) return printed;
-    throw new ResticError(words[0] ?? "", code, this.#secrets.reduce((text, secret) => text.replaceAll(secret, "[secret]"), errors));
+    throw new ResticError(
+      words[0] ?? "",
+      code,
+      this.#secrets.reduce((text, secret) => text.replaceAll(secret, "[secret]"), errors),
+    );
   }
 }

@@ -34,10 +34,12 @@ async function download(job: Job, restic: Restic, { id, tags }: Stored, { type, 
   try {
     if (type === "device") {
       const device = await open(path, "r+");
-      await restic
-        .run(["dump", id, `/${diskFile}`], { output: device.fd, onStart })
-        .then(() => device.sync())
-        .finally(() => device.close());
+      try {
+        await restic.run(["dump", id, `/${diskFile}`], { output: device.fd, onStart });
+        await device.sync();
+      } finally {
+        await device.close();
+      }
     } else if (!tags.has("empty")) await restic.run(["restore", id, "--target", path, "--verify"], { onStart });
   } finally {
     clearInterval(timer);
