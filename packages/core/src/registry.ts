@@ -25,6 +25,7 @@ import { tenant } from "./tenant/tenant.ts";
 import { endpoint, feed } from "./service/nouns.ts";
 import { setting } from "./setting/setting.ts";
 import { upgrade } from "./upgrade/upgrade.ts";
+import { volumeCatalog, volumeJob } from "./volume-backup/nouns.ts";
 
 const nouns: readonly Noun[] = [
   // One a line. A backup holds those that declare `backup`, in this order.
@@ -45,6 +46,8 @@ const nouns: readonly Noun[] = [
   tenant,
   workload,
   volume,
+  volumeJob,
+  volumeCatalog,
   placement,
   auction,
   power,

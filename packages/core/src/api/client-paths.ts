@@ -133,6 +133,14 @@ export const apiPaths = {
     set: (name: string) => `/v1/tenants/${encode(name)}`,
     remove: (name: string) => `/v1/tenants/${encode(name)}`,
   },
+  volumeBackups: {
+    list: "/v1/volume-backups",
+    get: (id: string) => `/v1/volume-backups/${encode(id)}`,
+    request: (id: string) => `/v1/volumes/${encode(id)}/jobs`,
+    jobs: "/v1/volume-jobs",
+    job: (id: string) => `/v1/volume-jobs/${encode(id)}`,
+    cancel: (id: string) => `/v1/volume-jobs/${encode(id)}/cancel`,
+  },
   power: {
     status: (name: string) => `/v1/nodes/${encode(name)}/power`,
     set: (name: string) => `/v1/nodes/${encode(name)}/power`,

@@ -6,6 +6,7 @@ import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { PlacementRestartOrdered, PlacementRetired, PlacementStopOrdered, type StopReason } from "../placement/events.ts";
 import type { Placement } from "../placement/state.ts";
+import { mustStopForRestore } from "../volume-job/state.ts";
 import { volumesOf } from "../volume/state.ts";
 import { wantsInstances } from "../workload/state.ts";
 import { cleanUp } from "./clean-up.ts";
@@ -87,6 +88,8 @@ class Planner {
     const [current, ...older] = instance.active;
     if (!instance.inSpec || !wantsInstances(this.#workload.row))
       return instance.active.forEach((each) => this.#stop(each, "unwanted"));
+    if (current?.row.exclusive === true && mustStopForRestore(this.#world, `${this.#workload.id}.${instance.slot}`))
+      return this.#stop(current, "updated");
     // A move has failed. The instance has not finished, because its old placement still runs.
     if (current !== undefined && instance.finished !== undefined) this.events.push(PlacementRetired.of(instance.finished.id, {}));
     if (current === undefined || presenceOf(this.#world, current.row) !== "present") return this.#open(instance);

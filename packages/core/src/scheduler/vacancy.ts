@@ -5,6 +5,7 @@ import { unprovenText } from "../fence/progress.ts";
 import type { World } from "../kernel/world.ts";
 import { isTiedByData } from "../placement/decide.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
+import { restoreOf } from "../volume-job/state.ts";
 import { volumesOf, type Volume } from "../volume/state.ts";
 import type { Constraints, WorkloadSpec } from "../workload-spec/spec.ts";
 import { candidateOf, ineligibility, presenceOf } from "./eligibility.ts";
@@ -50,6 +51,9 @@ export function vacancyOf(
   if (last?.row.ended === null && last.row.stop !== null && presenceOf(world, last.row) === "present") return null;
   const stray = spec.template.singleton ? strayNode(world, name, spec.template.stay) : undefined;
   if (stray !== undefined) return { reason: "stray", detail: unprovenText(world, name, stray) };
+
+  const restore = spec.template.volumes.length === 0 ? undefined : restoreOf(world, name);
+  if (restore !== undefined) return { reason: "volume", detail: `${restore.row.volume} is being restored by job ${restore.id}` };
 
   // A move that fails is repeated as slowly as a refusal.
   const isRefusal = (row: PlacementRow): boolean =>

@@ -7,7 +7,7 @@ import { workloads } from "../workload/state.ts";
 import type { Workload } from "./instances.ts";
 
 /** Their ids begin with the workload's name. */
-const workloadNouns = new Set(["workload", "auction", "access", "placement", "volume"]);
+const workloadNouns = new Set(["workload", "auction", "access", "placement", "volume", "volume-job", "volume-backup"]);
 
 export function visibleWorkload(world: World, caller: Pick<Identity, "name">, name: string): Workload | undefined {
   const workload = world.get(workloads, name);

@@ -10,6 +10,7 @@ import { actorRefusal } from "../operator/decide.ts";
 import { PlacementRetired } from "../placement/events.ts";
 import { specRefusal } from "../tenant/policy.ts";
 import { noTenant, tenants } from "../tenant/state.ts";
+import { backupPolicyRefusal } from "../volume-job/policy-refusal.ts";
 import { volumes } from "../volume/state.ts";
 import { artifactsOf } from "../workload-spec/artifacts.ts";
 import { specFaults } from "../workload-spec/rules.ts";
@@ -116,6 +117,8 @@ function refusalOf(world: World, actor: Identity, id: string, spec: WorkloadSpec
       `workload ${id} exists: ${why}`,
       `choose another name, or first: aether workload remove ${id} --purge`,
     );
+  const unfit = backupPolicyRefusal(world, actor, id, spec);
+  if (unfit !== null) return unfit;
   if (row === undefined && world.count(workloads) >= workloadsMax)
     return reject("too_large", `a cluster has at most ${workloadsMax} workloads`, "purge some first");
   if (spec.tenant !== undefined && world.get(tenants, spec.tenant) === undefined) return noTenant(spec.tenant);

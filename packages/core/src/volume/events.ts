@@ -49,6 +49,8 @@ export const VolumeLeftoversReported = defineEvent({
   type: "VolumeLeftoversReported",
   fields: { node: NodeName, folders: Folders },
 });
+/** A restore is about to replace its data on this node. */
+export const VolumeRestored = defineEvent({ v: 1, level: 4, type: "VolumeRestored", fields: { node: NodeName } });
 
 export const volumeEvents = [
   VolumeBound,
@@ -65,5 +67,6 @@ export const volumeEvents = [
   VolumePromoted,
   VolumePromotionAbandoned,
   VolumeLeftoversReported,
+  VolumeRestored,
 ];
 export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

@@ -128,6 +128,8 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, { i
       return { ...row, index, promotion: null, replica: replica && { ...replica, unpackFault: event.fault } };
     case "VolumeLeftoversReported":
       return { ...row, leftovers: leftoversWith(row, event.node, event.folders) };
+    case "VolumeRestored":
+      return { ...restoredOn(row, event.node), index, used: true, wanted: "kept" };
     case "VolumeDeleted":
     case "VolumeReleased":
       return undefined;
@@ -135,6 +137,12 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, { i
       throw foreignEvent("volume", event);
   }
 }
+
+/** The node that had the data sets it aside, as after a promotion. */
+const restoredOn = (row: VolumeRow, node: string): VolumeRow =>
+  row.node === node || row.driver === "shared"
+    ? { ...row, node }
+    : { ...row, node, promoted: null, leftovers: leftoversWith(row, row.node, null) };
 
 function leftoversWith({ leftovers }: VolumeRow, node: string, folders: readonly string[] | null): VolumeRow["leftovers"] {
   const others = leftovers.filter((each) => each.node !== node);

@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { GroupName, LabelKey } from "../agent-token/profile.ts";
 import { NodeName } from "../kernel/fields.ts";
 import { Kind, replicasMax, Template, VolumeDriver, WorkloadType } from "../workload-spec/spec.ts";
+import { backupSection } from "./backup-section.ts";
 import * as is from "./values.ts";
 
 export interface Key<A = unknown> extends is.Value<A> {
@@ -140,6 +141,7 @@ export const sections = {
       ),
     },
   },
+  backup: backupSection,
   mounts: {
     doc: "Folders of the node, shown in a container or a QEMU machine. Only nodes that have the folder bid.",
     entriesMax: 8,

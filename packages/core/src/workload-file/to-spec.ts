@@ -1,6 +1,7 @@
 /** From a decoded file to the stored spec: this is where defaults are filled in. */
 import { isPortable } from "../workload-spec/lease.ts";
 import type { Template, WorkloadSpec } from "../workload-spec/spec.ts";
+import { backupPolicyOf } from "./backup-section.ts";
 import { machineKeys, type WorkloadFile } from "./schema.ts";
 
 type Artifact = NonNullable<Template["artifact"]>;
@@ -56,6 +57,7 @@ export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
     ...(by !== undefined && { spread: { by, strict } }),
     maxUnavailable: file.max_unavailable ?? 1,
     template: templateOf(file, pinned, type === "job"),
+    ...(file.backup && { backup: backupPolicyOf(file.backup, (written) => cronNicknames.get(written) ?? written) }),
   };
 }
 

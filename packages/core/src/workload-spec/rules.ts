@@ -1,5 +1,6 @@
 /** The rules of a spec that span fields. The leader checks them, whatever client sent the spec. */
 import { parseSecretReference } from "../config/references.ts";
+import { backupFaults } from "./backup-rules.ts";
 import { isPortable, needsLease } from "./lease.ts";
 import { needsOf, portKey } from "./needs.ts";
 import { nextDueTime } from "./schedule.ts";
@@ -27,6 +28,7 @@ export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
   const ofTemplate = rules.flatMap((rule) => [...rule(spec.template)]);
   return [
     ...typeFaults(spec),
+    ...backupFaults(spec),
     ...volumeFaults(spec),
     ...ofTemplate.map(({ path, message, hint }) => fault(["template", ...path], message, hint)),
   ];

@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { GroupName, LabelKey, Labels } from "../agent-token/profile.ts";
 import { between, listOf, matching, NodeName, text } from "../kernel/fields.ts";
+import { BackupPolicy } from "./backup.ts";
 
 const optional = Schema.optionalKey;
 const dayMs = 86_400_000;
@@ -145,5 +146,6 @@ export const WorkloadSpec = Schema.Struct({
   /** How many instances an update, a restart or a drain may have down at a time. */
   maxUnavailable: between(1, replicasMax),
   template: Template,
+  backup: optional(BackupPolicy),
 });
 export type WorkloadSpec = typeof WorkloadSpec.Type;

@@ -17,13 +17,14 @@ import type { Replicator } from "./replication/replicator.ts";
 import { checkHealth } from "./resources/health-check.ts";
 import { Resources } from "./resources/resources.ts";
 import { SealedSecrets } from "./resources/sealed-secrets.ts";
-import { secretsIn } from "./resources/secrets.ts";
+import { secretsIn, withSecrets } from "./resources/secrets.ts";
 import { TaskStore } from "./resources/task-store.ts";
 import { Runtimes } from "./runtime/list.ts";
 import type { ExecRequest, Execution } from "./runtime/runtime.ts";
 import { logName } from "./runtime/shim.ts";
 import type { StreamEnd } from "./streams/stream-end.ts";
 import { emptyView, ownView } from "./view.ts";
+import { LazyJobs } from "./volume-backup/lazy-jobs.ts";
 import type { StoredWork, WorkPorts } from "./work/ports.ts";
 import { isLaunched, reasonOf } from "./work/record.ts";
 import { Supervisor } from "./work/supervisor.ts";
@@ -59,6 +60,7 @@ export class NodeWork implements Work {
   readonly #resources: Resources;
   readonly #deadman: Deadman;
   readonly #supervisor: Supervisor;
+  readonly #jobs: LazyJobs;
   #view = emptyView;
   #volumes: ReadonlyMap<string, VolumeOrder> = new Map();
   #replicator: Replicator | undefined;
@@ -107,6 +109,15 @@ export class NodeWork implements Work {
       supervisor: () => this.#supervisor,
     });
     runtimes.launcher.guardOf = this.#deadman.guardOf;
+    this.#jobs = new LazyJobs({
+      ...o,
+      launcher: runtimes.launcher,
+      driver: runtimes.driver,
+      tasks: () => this.#supervisor.tasks,
+      exec: (id, request) => this.exec(id, request),
+      logFile: (id) => this.logFile(id),
+      secret: (reference, tenant) => Promise.resolve().then(() => withSecrets(reference, tenant, readSecret)),
+    });
     const ports: WorkPorts = {
       ...o,
       deadman: this.#deadman,
@@ -115,6 +126,7 @@ export class NodeWork implements Work {
       runtimeOf: runtimes.of,
       checkHealth: (task, signal) => checkHealth(task, (command) => this.exec(task.id, { command }), signal),
       onChange: () => {
+        this.#jobs.tasksChanged();
         clearImmediate(this.#change);
         this.#change = setImmediate(o.onChange);
       },
@@ -127,6 +139,7 @@ export class NodeWork implements Work {
     const leaseCounts = this.#deadman.renew(orders.leaseUntil, ownView(orders.view, this.#o.node)?.watchdog);
     this.#supervisor.obey(leaseCounts ? orders : { ...orders, leaseUntil: 0 });
     this.#replicate(orders);
+    this.#jobs.obey(orders);
     if (!orders.settled) return;
     const needed = [...assignmentsOf(orders.view), ...this.#supervisor.tasks].flatMap(({ template }) => artifactsOf(template));
     this.#o.artifacts.keepOnly(needed.map(({ digest }) => digest));
@@ -134,7 +147,7 @@ export class NodeWork implements Work {
 
   observe(): ReturnType<Work["observe"]> {
     const seen = { ...this.#supervisor.observe(), ...this.#deadman.report };
-    return this.#replicator === undefined ? seen : { ...seen, states: { ...this.#replicator.states, ...seen.states } };
+    return { ...seen, states: { ...this.#replicator?.states, ...this.#jobs.states, ...seen.states } };
   }
 
   async copyVolume(end: StreamEnd, order: CopyOrder): Promise<void> {
@@ -175,7 +188,7 @@ export class NodeWork implements Work {
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.race([
-      Promise.all([this.#supervisor.close(), this.#replicator?.close()]),
+      Promise.all([this.#supervisor.close(), this.#replicator?.close(), this.#jobs.close()]),
       sleep(closeMs, undefined, { ref: false }),
     ]);
     await this.#deadman.close();

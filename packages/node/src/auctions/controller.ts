@@ -14,6 +14,7 @@ import { pools } from "@aether/core/pool/state";
 import { hasOnlyDaemons } from "@aether/core/scheduler/instances";
 import { planOf } from "@aether/core/scheduler/plan";
 import { tenants } from "@aether/core/tenant/state";
+import { volumeJobs } from "@aether/core/volume-job/state";
 import { volumes } from "@aether/core/volume/state";
 import { ReconcileWorkload } from "@aether/core/workload/commands";
 import { workloads } from "@aether/core/workload/state";
@@ -41,7 +42,7 @@ const [largeInstances, pauseMsPerInstance] = [100, 0.1];
 
 export const workloadController = (ports: AuctionPorts): NodeController => ({
   name: "workloads",
-  watches: [workloads, placements, volumes, agents, fences, pools, tenants, generations].map(({ name }) => name),
+  watches: [workloads, placements, volumes, volumeJobs, agents, fences, pools, tenants, generations].map(({ name }) => name),
   start: (context) => new Scheduler(context, ports),
 });
 
@@ -94,7 +95,7 @@ class Scheduler implements Reconciler {
     }
     this.#mark([...changed(workloads), ...wakeup.due.flatMap(({ noun, id }) => (noun === workloads.name ? id : []))]);
     const [placed, stored] = [changed(placements), changed(volumes)];
-    this.#mark([...placed, ...stored].map(workloadOf));
+    this.#mark([...placed, ...stored, ...changed(volumeJobs)].map(workloadOf));
     const freeing = placed.flatMap((id) => this.#world.get(placements, id)?.row ?? []).filter((row) => !isActive(row));
     for (const { node } of freeing) this.#candidates.prefer(node);
     if (freeing.length > 0 || stored.length > 0) this.#queue.capacityChanged();

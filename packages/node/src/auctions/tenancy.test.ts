@@ -70,15 +70,14 @@ describe("a tenant's people", () => {
   it.each([{ tenant: "bank" }, {}])("reach nothing of %j with any command that is open to them", async (owner) => {
     await m.run("web", owner, { volumes: [{ name: "data", path: "data", sizeBytes: GiB, driver: "folder" }] });
     tag("tenant" in owner ? "app@bank" : "app");
-    const ids: Record<string, string> = { workload: "web", volume: "web.0.data", artifact: digest };
+    const ids: Record<string, string> = { workload: "web", volume: "web.0.data", "volume-job": "web.0.data", artifact: digest };
+    const fields: Record<string, object> = { PromoteVolume: { maxLossMs: 0 }, RequestVolumeJob: { task: { kind: "snapshot" } } };
     const answers = registry.nouns.flatMap(({ name, commands }) =>
       commands.flatMap(({ type, tenants }) =>
-        tenants === undefined || type === "DeclareWorkload"
-          ? []
-          : ask(type, ids[name]!, type === "PromoteVolume" ? { maxLossMs: 0 } : {}).split(":")[0],
+        tenants === undefined || type === "DeclareWorkload" ? [] : ask(type, ids[name]!, fields[type]).split(":")[0],
       ),
     );
-    expect(answers).toEqual(Array.from({ length: 8 }, () => "not_found"));
+    expect(answers).toEqual(Array.from({ length: 10 }, () => "not_found"));
     expect(declare()).toBe("conflict: the name web is taken");
   });
 

@@ -12,6 +12,7 @@ import type { Gateway } from "../gateway/gateway.ts";
 import { replicationController, type ReplicationPorts } from "../replication/controller.ts";
 import { fromPure, type NodeController } from "../runner/controller.ts";
 import { Runner, type RunnerParts } from "../runner/runner.ts";
+import { volumeJobController } from "../volume-jobs/controller.ts";
 import { handOver } from "./handover.ts";
 import { leaderControllers, type LeaderDutiesOptions } from "./leader-duties.ts";
 import { refusalController, type RefusalControllerParts } from "./refusal-recorder.ts";
@@ -53,6 +54,7 @@ export function startControllers(ports: ControllerPorts): Runner {
     workloadController(p),
     ...(p.names ?? []),
     ...(p.copyVolume === undefined ? [] : [replicationController({ ...p, copyVolume: p.copyVolume })]),
+    volumeJobController(p),
     fenceController(p),
     ...(p.openEnclosure === undefined ? [] : [chassisController({ ...p, openEnclosure: p.openEnclosure })]),
     powerController({ ...p, handOver: () => handOver(p.member.driver, handOverMs) }),

@@ -48,11 +48,13 @@ describe("role × route", () => {
         })
         .join("; ");
     expect(open("viewer")).toBe(
-      "operators: renew; access: logs; artifacts: list get copies; workloads: list get volumes; tenants: list get; services: list get; log: history auction",
+      "operators: renew; access: logs; artifacts: list get copies; workloads: list get volumes; tenants: list get; " +
+        "volumeBackups: list get jobs job; services: list get; log: history auction",
     );
     expect(open("operator")).toBe(
       "operators: renew; access: logs exec; artifacts: list get remove copies upload append; " +
-        "workloads: list get declare stop start restart recover remove volumes promoteVolume deleteVolume; tenants: list get; services: list get; log: history auction",
+        "workloads: list get declare stop start restart recover remove volumes promoteVolume deleteVolume; tenants: list get; " +
+        "volumeBackups: list get request jobs job cancel; services: list get; log: history auction",
     );
   });
 

@@ -14,6 +14,7 @@ export const samples = [
   events.VolumePromotionAbandoned.of(id, { fault: null }),
   events.VolumeLeftoversReported.of(id, { node: "a3", folders: ["/var/lib/aether-agent/volumes/db.0.data@replica"] }),
   events.VolumeReplicaDropped.of(id, { unwanted: false }),
+  events.VolumeRestored.of(id, { node: "a1" }),
   events.VolumeDeletionOrdered.of(id, {}),
   events.VolumeDeleted.of(id, {}),
   events.VolumeReleased.of(id, {}),

@@ -22,6 +22,7 @@ import { replicationController } from "../../replication/controller.ts";
 import { Runner } from "../../runner/runner.ts";
 import { ManualStore } from "../../runner/testing/manual-store.ts";
 import type { Question, Reply } from "../../sessions/questions.ts";
+import { volumeJobController } from "../../volume-jobs/controller.ts";
 import { workloadController } from "../controller.ts";
 
 export interface Box {
@@ -69,7 +70,8 @@ export class Market {
       () => new Date(0),
     );
     const ports = { timers: clock, askAgents: (question: Question) => this.#ask(question) };
-    this.runner = new Runner([workloadController(ports), replicationController({ ...ports, copyVolume: () => this.copy() })], {
+    const replicas = replicationController({ ...ports, copyVolume: () => this.copy() });
+    this.runner = new Runner([workloadController(ports), replicas, volumeJobController(ports)], {
       node: "n1",
       store,
       timers: clock,
