@@ -11,7 +11,9 @@ export function fieldOf(text: string, field: string): string | null {
   } catch {
     return null;
   }
-  for (const name of field.split(".")) {
+  // Vault's fields are flat, and often have names such as tls.key.
+  const isFlat = typeof at === "object" && at !== null && !Object.hasOwn(at, field.split(".")[0] ?? "");
+  for (const name of isFlat ? [field] : field.split(".")) {
     if (typeof at !== "object" || at === null || !Object.hasOwn(at, name)) return null;
     at = (at as Record<string, unknown>)[name];
   }

@@ -1,15 +1,17 @@
 /** What tasks get of a real node: the port `resources` of the supervisor. */
-import { chmod, rm, writeFile } from "node:fs/promises";
+import { chmod, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Assignment } from "@aether/core/placement/assignment";
 import { artifactsOf } from "@aether/core/workload-spec/artifacts";
 import { accountOf } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
 import type { Inputs, Task } from "../runtime/runtime.ts";
+import type { SecretOutage } from "../work/ports.ts";
 import { PortClaims } from "./addresses.ts";
 import { ownVariables } from "./environment.ts";
-import type { SealedSecrets } from "./sealed-secrets.ts";
-import { withSecrets, type ReadSecret } from "./secrets.ts";
+import { rewriteFile } from "./rewrite-file.ts";
+import { fileWithSecrets, withSecrets, type SecretOf } from "./secrets.ts";
+import type { TaskSecrets } from "./task-secrets.ts";
 import type { TaskStore } from "./task-store.ts";
 import { attachVolumes, deleteVolume, type VolumeSources } from "./volumes.ts";
 
@@ -17,7 +19,7 @@ interface Sources extends VolumeSources {
   readonly node: string;
   readonly store: TaskStore;
   readonly runtimes: Runtimes;
-  readonly secrets: SealedSecrets;
+  readonly secrets: TaskSecrets;
   readonly fetchArtifact: (digest: string, signal: AbortSignal) => Promise<string>;
   readonly address: () => Promise<string>;
   readonly lackOf: (need: string) => Promise<string | null>;
@@ -57,20 +59,41 @@ export class Resources {
 
   async inputsOf(task: Task): Promise<Inputs> {
     const secrets = await this.#s.secrets.of(task);
-    const filled = (text: string): string => withSecrets(text, task.tenant, secrets.read);
     const files: Inputs["files"][number][] = [];
     for (const [at, { path, content, mode }] of task.template.files.entries()) {
-      const source = join(content.includes("${secrets:") ? this.#s.runtimes.launcher.runFolder(task) : task.folder, `file-${at}`);
+      const source = this.#sourceOf(task, at, content);
       await rm(source, { force: true });
-      await writeFile(source, filled(content), { mode: 0o600 });
+      await writeFile(source, fileWithSecrets(content, task.tenant, secrets.read), { mode: 0o600 });
       // All users can pass through the run folder of such a task.
       await chmod(source, task.account ? mode & 0o700 : mode);
       files.push({ path, source, mode });
     }
     const userData = task.template.vm?.userData;
-    const inputs = { environment: this.#newEnvironment(task, secrets.read), files, userData: userData && filled(userData) };
+    const inputs = {
+      environment: this.#newEnvironment(task, secrets.read),
+      files,
+      userData: userData && withSecrets(userData, task.tenant, secrets.read),
+    };
     await secrets.seal();
     return inputs;
+  }
+
+  fetchSecrets(task: Task): Promise<SecretOutage | null> {
+    return this.#s.secrets.fetch(task);
+  }
+
+  async rewriteOf(task: Task): Promise<(() => Promise<void>) | null> {
+    const secrets = await this.#s.secrets.of(task);
+    const stale: (readonly [source: string, bytes: Buffer])[] = [];
+    for (const [at, { content }] of task.template.files.entries()) {
+      if (!content.includes("${secrets:")) continue;
+      const [source, bytes] = [this.#sourceOf(task, at, content), fileWithSecrets(content, task.tenant, secrets.read)];
+      if ((await readFile(source).catch(() => null))?.equals(bytes) !== true) stale.push([source, bytes]);
+    }
+    const rewrite = async (): Promise<void> => {
+      for (const [source, bytes] of stale) await rewriteFile(source, bytes, task.template.kind === "container");
+    };
+    return stale.length === 0 ? null : rewrite;
   }
 
   /** That of its latest start, if this process made it. */
@@ -81,6 +104,7 @@ export class Resources {
   async release(id: string): Promise<void> {
     this.ports.release(id);
     this.#environments.delete(id);
+    this.#s.secrets.forget(id);
     await this.#s.runtimes.launcher.remove(this.#s.store.placeOf(id));
     await this.#s.store.trim(id);
   }
@@ -89,8 +113,13 @@ export class Resources {
     await deleteVolume(this.#s, id, driver);
   }
 
+  /** A file with a secret is in memory. */
+  #sourceOf(task: Task, at: number, content: string): string {
+    return join(content.includes("${secrets:") ? this.#s.runtimes.launcher.runFolder(task) : task.folder, `file-${at}`);
+  }
+
   /** The template's variables win. */
-  #newEnvironment(task: Task, read: ReadSecret): Inputs["environment"] {
+  #newEnvironment(task: Task, read: SecretOf): Inputs["environment"] {
     const filled = Object.entries(task.template.environment).map(
       ([name, text]) => [name, withSecrets(text, task.tenant, read)] as const,
     );

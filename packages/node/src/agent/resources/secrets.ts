@@ -1,31 +1,81 @@
-/** Secrets of workloads. No message here holds a value. */
+/** Secrets on a node: its own files, and how values go into texts. No message here holds a value. */
 import { isUtf8 } from "node:buffer";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { parseSecretReference, replaceReferences } from "@aether/core/config/references";
+import { parseSecretReference, replaceReferences, type SecretReference } from "@aether/core/config/references";
+import { decodeText } from "@aether/core/text/decode-text";
+import { inTenant, referenceText, secretPieces } from "@aether/core/workload-spec/secrets";
+import type { FetchSecrets } from "./fetch-secrets.ts";
 
-/** The text of a secret. Throws when there is none. */
+/** The text of a node's file. Throws when there is none. */
 export type ReadSecret = (path: string) => string;
 
+/** The text of the node's file at the reference's path, or the bytes that a member gave for the whole reference. Throws when there is neither. */
+export type SecretOf = (path: string, part: Omit<SecretReference, "path">) => string | Buffer;
+
 const secretBytesMax = 1024 * 1024;
+
+export const hasSecretFile = (dataDir: string, { path, version }: SecretReference): boolean => {
+  try {
+    return version === undefined && statSync(join(dataDir, "secrets", path)).isFile();
+  } catch (error) {
+    return !["ENOENT", "ENOTDIR", "ENAMETOOLONG"].includes((error as NodeJS.ErrnoException).code ?? "");
+  }
+};
 
 export const secretsIn =
   (dataDir: string): ReadSecret =>
   (path) => {
+    if (parseSecretReference(path) === null || !hasSecretFile(dataDir, { path }))
+      throw new Error(`the file secrets/${path} is not in the agent's data folder`);
     const file = join(dataDir, "secrets", path);
-    const found = parseSecretReference(path) === null ? undefined : statSync(file, { throwIfNoEntry: false });
-    if (found?.isFile() !== true) throw new Error(`the file secrets/${path} is not in the agent's data folder`);
-    const bytes = found.size > secretBytesMax ? null : readFileSync(file);
+    const bytes = statSync(file).size > secretBytesMax ? null : readFileSync(file);
     if (bytes === null || !isUtf8(bytes)) throw new Error(`the file secrets/${path} must be UTF-8 text of at most 1 MiB`);
     return new TextDecoder().decode(bytes);
   };
 
+/**
+ * The text of one `path@version#field`, for a job that is no task: from the node's file, else from a member, which asks the
+ * list in core/src/secret-grants.ts. A tenant's path begins with `tenants/NAME/`. Rejects with a message for people.
+ */
+export async function fetchSecretText(dataDir: string, fetch: FetchSecrets | undefined, text: string): Promise<string> {
+  const reference = parseSecretReference(text);
+  if (reference === null) throw new Error(`${text} is no path of a secret`);
+  const [answer] = hasSecretFile(dataDir, reference) ? [] : ((await fetch?.([text])) ?? []);
+  if (answer !== undefined && "fault" in answer) throw new Error(answer.fault);
+  return textOf(reference, answer === undefined ? secretsIn(dataDir)(reference.path) : Buffer.from(answer.value, "base64"));
+}
+
 /** Any other `${…}` stays, as scripts are full of them. */
-export function withSecrets(text: string, tenant: string | null, read: ReadSecret): string {
-  const readSecret = (path: string): string => read(tenant === null ? path : `tenants/${tenant}/${path}`);
-  return text.replaceAll(/\$\$\{|\$\{secrets:[^{}]*\}/g, (reference) => {
-    const replaced = replaceReferences(reference, { env: {}, readSecret });
-    if (replaced.faults[0] !== undefined) throw new Error(replaced.faults[0].message);
-    return replaced.text;
+export const withSecrets = (text: string, tenant: string | null, secretOf: SecretOf): string =>
+  text.replaceAll(secretPieces, (_piece, inner?: string) => {
+    if (inner === undefined) return "${";
+    const reference = referenceIn(inner, tenant);
+    return textOf(reference, secretOf(reference.path, reference));
   });
+
+/** A file that is just one reference to a member's secret gets its exact bytes. */
+export function fileWithSecrets(content: string, tenant: string | null, secretOf: SecretOf): Buffer {
+  const inner = /^\$\{secrets:([^{}]*)\}$/.exec(content)?.[1];
+  const reference = inner === undefined ? undefined : referenceIn(inner, tenant);
+  const whole = reference && secretOf(reference.path, reference);
+  return typeof whole === "object" ? whole : Buffer.from(withSecrets(content, tenant, secretOf));
+}
+
+function referenceIn(inner: string, tenant: string | null): SecretReference {
+  const reference = parseSecretReference(inner);
+  if (reference === null) throw new Error(`\${secrets:${inner}} is no path of a secret`);
+  return { ...reference, path: inTenant(reference.path, tenant) };
+}
+
+function textOf(reference: SecretReference, value: string | Buffer): string {
+  if (typeof value === "string") {
+    const { text, faults } = replaceReferences(`\${secrets:${referenceText(reference)}}`, { env: {}, readSecret: () => value });
+    if (faults[0] !== undefined) throw new Error(faults[0].message);
+    return text;
+  }
+  const decoded = decodeText(value);
+  if ("fault" in decoded || decoded.text.includes("\0"))
+    throw new Error(`secret ${reference.path} is no text; pass it as a file whose content is only the reference`);
+  return reference.field === undefined ? decoded.text.replace(/\r?\n$/, "") : decoded.text;
 }

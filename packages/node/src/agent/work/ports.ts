@@ -24,6 +24,16 @@ export interface TaskRecord {
   readonly boot: string;
   readonly startAt: number;
   readonly readyAt: number | null;
+  /** The `secretsChanged.at` that it has carried out. */
+  readonly secretsAt?: number;
+  /** Its files may have been rewritten, and it may not have had the signal. */
+  readonly owesSignal?: boolean;
+}
+
+/** The source of a task's secrets cannot be asked now. `hasCopy`: the task can start with the values that it had last. */
+export interface SecretOutage {
+  readonly why: string;
+  readonly hasCopy: boolean;
 }
 
 /** What an earlier process has left. `leaseUntil` is 0 after a boot. It keeps singletons running, and starts none. */
@@ -52,6 +62,13 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     /** Frees all but record, log and volumes. */
     release(id: string): Promise<void>;
     deleteVolume(id: string, driver: VolumeOrder["driver"]): Promise<void>;
+  };
+  /** The simulator has none. */
+  readonly secrets?: {
+    /** Gets the values that members give, for the calls that follow. A secret that does not exist fails those. */
+    fetchSecrets(task: Task): Promise<SecretOutage | null>;
+    /** What brings a running task's files up to date. Null: they are. */
+    rewriteOf(task: Task): Promise<(() => Promise<void>) | null>;
   };
   /** Knows, without the record, which runs were ended for lack of a lease. A start resets that. */
   readonly deadman?: {

@@ -11,6 +11,7 @@ import { watchHealth } from "./health.ts";
 import type { StopCause, TaskRecord, WorkPorts } from "./ports.ts";
 import { isLaunched, reasonOf } from "./record.ts";
 import { afterExit, unknownExit } from "./restart-policy.ts";
+import { SecretWait } from "./secret-wait.ts";
 import type { Slots } from "./slots.ts";
 
 /** An assignment is to run. `as-is`: the view is not settled. */
@@ -35,6 +36,7 @@ const leaseLost: StopCause = { why: "interrupted", message: "the node's lease ha
 export class TaskRunner {
   readonly #p: WorkPorts;
   readonly #node: Supervision;
+  readonly #secrets: SecretWait;
   #record: TaskRecord;
   /** The run that this process has seen running. */
   #run: { exit?: Exit; verdict?: string | null; eviction?: string; unwatch?: () => void } | null = null;
@@ -50,6 +52,10 @@ export class TaskRunner {
     this.#p = ports;
     this.#node = node;
     this.#record = record;
+    this.#secrets = new SecretWait(ports, (why, retryInMs) => {
+      this.#tell({ message: `it waits for its secrets: ${why}` });
+      this.#wakeAfter(retryInMs);
+    });
   }
 
   get record(): TaskRecord {
@@ -109,7 +115,8 @@ export class TaskRunner {
     if (run !== task.run) return this.#save({ task: { ...task, run, dueAt }, restartsInRow: 0, startAt: 0 }, { run });
     if (this.#awaitsLease(task)) return this.#tell({ message: "it waits for the node's lease" });
     if (boot === this.#p.boot && startAt > this.#p.clock.now()) return this.#wakeAfter(startAt - this.#p.clock.now());
-    return this.#node.starts.run(() => this.#start(task));
+    const start = () => this.#node.starts.run(() => this.#start(task));
+    return this.#p.secrets === undefined ? start() : this.#secrets.has(task, "any").then((has) => (has ? start() : undefined));
   }
 
   async #prepare(assignment: Assignment): Promise<void> {
@@ -165,6 +172,9 @@ export class TaskRunner {
     if (run === null) return this.#adopt(task, await (await this.#p.runtimeOf(task)).observe(task));
     if (run.exit !== undefined) return this.#judge(task, run.exit, this.#deadmanCause(task));
     const cause = this.#record.cause ?? this.#causeToStop(task, wanted);
+    // A restart must bring the new values, and must not stop what could not start again.
+    const isSound = this.#record.cause === null && typeof run.verdict !== "string" && run.eviction === undefined;
+    if (cause?.why === "rerun" && isSound && this.#p.secrets !== undefined && !(await this.#secrets.has(task, "newest"))) return;
     if (cause !== null) {
       run.unwatch?.();
       this.#record = { ...this.#record, cause };
@@ -177,6 +187,19 @@ export class TaskRunner {
       await this.#stop(task);
       [this.#run, this.#isDue] = [null, true];
     } else if (run.verdict === null && this.#record.readyAt === null) await this.#save({ readyAt: this.#p.clock.now() });
+    else if (typeof wanted !== "string" && wanted.secretsChanged !== undefined) await this.#reload(task, wanted.secretsChanged);
+  }
+
+  /** Rewrites its files, then signals it. One that is not ready may have no handler for the signal yet. */
+  async #reload(task: Task, { at, signal }: NonNullable<Assignment["secretsChanged"]>): Promise<void> {
+    if (this.#record.secretsAt === at || this.#record.readyAt === null || !(await this.#secrets.has(task, "newest"))) return;
+    const rewrite = (await this.#p.secrets?.rewriteOf(task)) ?? null;
+    if (rewrite !== null) await this.#save({ owesSignal: true }).then(rewrite);
+    if (this.#record.owesSignal === true) {
+      (await this.#p.runtimeOf(task)).signal?.(task, signal);
+      this.#p.log.info("task-signalled", { task: task.id, signal });
+    }
+    await this.#save({ secretsAt: at, owesSignal: false }, { message: "" });
   }
 
   #causeToStop(task: Task, wanted: Wanted): StopCause | null {
@@ -238,7 +261,9 @@ export class TaskRunner {
   async #judge(task: Task, exit: Exit, otherCause: StopCause | null): Promise<void> {
     const { boot, clock } = this.#p;
     const cause = this.#record.cause ?? (this.#isFenced ? leaseLost : otherCause);
-    await this.#save(afterExit({ ...this.#record, cause, boot }, task, exit, clock.now()));
+    await this.#save(
+      afterExit({ ...this.#record, cause, boot, ...(this.#record.owesSignal && { owesSignal: false }) }, task, exit, clock.now()),
+    );
     [this.#run, this.#isFenced] = [null, false];
   }
 

@@ -1,12 +1,12 @@
-/** Encrypted copies of the secrets of tasks that `stay`, for a start without their source: docs/internals/runtimes.md. */
+/** As 0.3.0 exported it. Aether itself uses `TaskSecrets`, which reads and writes the same file. */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import type { AgentFolder } from "../folder.ts";
-import type { AgentPorts } from "../ports.ts";
-import type { Task } from "../runtime/runtime.ts";
-import { reasonOf } from "../work/record.ts";
-import type { ReadSecret } from "./secrets.ts";
+import type { AgentFolder } from "../../../src/agent/folder.ts";
+import type { AgentPorts } from "../../../src/agent/ports.ts";
+import type { Task } from "../../../src/agent/runtime/runtime.ts";
+import { reasonOf } from "../../../src/agent/work/record.ts";
+import type { ReadSecret } from "../../../src/agent/resources/secrets.ts";
 
 export interface TaskSecrets {
   readonly read: ReadSecret;

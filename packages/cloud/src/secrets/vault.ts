@@ -1,0 +1,202 @@
+/**
+ * HashiCorp Vault's KV engine, version 2, with a login by AppRole. Paths, fields and status codes are those of
+ * https://developer.hashicorp.com/vault/api-docs (`auth/approle`, `auth/token`, `secret/kv/kv-v2`).
+ */
+import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from "node:http";
+import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
+import type { Vault } from "@aether/core/secret-store/events";
+import { make as redact } from "effect/Redacted";
+import { CloudFailure, type Without } from "../failure.ts";
+import type { ProviderName, Secrets, SecretValue } from "../provider.ts";
+import { namedSecrets } from "./named-secrets.ts";
+import { secretPathGrammar } from "./secret-field.ts";
+
+export interface VaultOptions extends Omit<Vault, "secretId"> {
+  /** Of the cluster, for the context of errors. */
+  readonly provider: ProviderName;
+  /** Asked at each login. */
+  readonly secretId: () => Promise<string>;
+  /** Milliseconds that only go forward. */
+  readonly now?: () => number;
+}
+
+interface Token {
+  readonly text: string;
+  readonly isRenewable: boolean;
+  /** Two thirds into its life. */
+  readonly renewAt: number;
+  readonly since: number;
+}
+
+interface Answer {
+  readonly status: number;
+  readonly body: {
+    readonly errors?: unknown;
+    readonly warnings?: unknown;
+    readonly auth?: { readonly client_token?: unknown; readonly lease_duration?: unknown; readonly renewable?: unknown } | null;
+    readonly data?: { readonly data?: unknown; readonly metadata?: { readonly version?: unknown } | null } | null;
+  };
+}
+
+const answerMs = 8_000;
+const answerBytesMax = 1024 * 1024;
+const connectionsMax = 8;
+/** A token that Vault's limit on its life leaves less than this is replaced. */
+const lifeMsMin = 5_000;
+/** Vault says 403 for a dead token and for a path outside the policy. A login tells them apart, but not more often than this. */
+const loginGapMs = 1_000;
+
+export class VaultClient {
+  /** A secret's value is its fields as JSON. */
+  readonly secrets: Secrets;
+  readonly #o: VaultOptions;
+  readonly #now: () => number;
+  readonly #agent: HttpAgent;
+  #token: Token | null = null;
+  #refreshing: Promise<Token> | null = null;
+
+  constructor(o: VaultOptions) {
+    this.#o = o;
+    this.#now = o.now ?? (() => performance.now());
+    const pool = { keepAlive: true, maxSockets: connectionsMax, timeout: answerMs };
+    this.#agent = o.url.startsWith("https:") ? new HttpsAgent({ ...pool, ca: o.ca }) : new HttpAgent(pool);
+    this.secrets = namedSecrets({
+      provider: o.provider,
+      where: `in ${o.mount}/`,
+      nameOf: (path) => path,
+      nameGrammar: secretPathGrammar,
+      alphabet: "letters, digits and _ . / - only",
+      read: (path, version, signal) => this.#read(path, version, signal),
+    });
+  }
+
+  async logIn(): Promise<Token> {
+    const { roleId, secretId, authMount } = this.#o;
+    const id = await secretId().catch((error: Error) => {
+      throw this.#unavailable(error.message);
+    });
+    const answer = await this.#ask("POST", `auth/${authMount}/login`, null, { role_id: roleId, secret_id: id });
+    const token = this.#tokenIn(answer);
+    if (token !== null) return (this.#token = token);
+    if (answer.status >= 500 || answer.status === 429) throw this.#failureOf(answer);
+    const said = wordsOf(answer).replaceAll(id, "…");
+    throw this.#unavailable(`Vault refuses the login at auth/${authMount} (${said}); check role ID, secret ID and namespace`);
+  }
+
+  close(): void {
+    this.#agent.destroy();
+  }
+
+  async #read(path: string, version: string | null, signal: AbortSignal): Promise<SecretValue> {
+    if (version !== null && !/^[1-9]\d{0,8}$/.test(version))
+      throw this.#failure({ _tag: "Invalid", message: "a version in Vault is a number from 1 on" });
+    const target = `${this.#o.mount}/data/${path}${version === null ? "" : `?version=${version}`}`;
+    const token = await this.#validToken();
+    let answer = await this.#ask("GET", target, token, undefined, signal);
+    if (answer.status === 403 && this.#now() - token.since >= loginGapMs) {
+      if (this.#token === token) this.#token = null;
+      answer = await this.#ask("GET", target, await this.#validToken(), undefined, signal);
+    }
+    if (answer.status !== 200) throw this.#failureOf(answer);
+    const { data, metadata } = answer.body.data ?? {};
+    if (typeof data !== "object" || data === null || typeof metadata?.version !== "number")
+      throw this.#failure({ _tag: "Invalid", message: `${this.#o.mount} is no KV engine of version 2` });
+    return { value: redact(JSON.stringify(data)), version: String(metadata.version) };
+  }
+
+  /** Callers that come together share one renewal or login. */
+  async #validToken(): Promise<Token> {
+    const token = this.#token;
+    if (token !== null && this.#now() < token.renewAt) return token;
+    const refresh = async (): Promise<Token> => {
+      const renewed =
+        token?.isRenewable === true ? this.#tokenIn(await this.#ask("POST", "auth/token/renew-self", token, {})) : null;
+      const isGood = token !== null && renewed !== null && renewed.renewAt - renewed.since >= lifeMsMin;
+      return isGood ? (this.#token = { ...renewed, since: token.since }) : this.logIn();
+    };
+    return (this.#refreshing ??= refresh().finally(() => (this.#refreshing = null)));
+  }
+
+  #tokenIn({ status, body: { auth } }: Answer): Token | null {
+    const { client_token: text, lease_duration: seconds, renewable } = auth ?? {};
+    if (status !== 200 || typeof text !== "string" || !/^[!-~]+$/.test(text) || typeof seconds !== "number") return null;
+    const since = this.#now();
+    return { text, since, isRenewable: renewable === true, renewAt: seconds === 0 ? Infinity : since + (seconds * 2_000) / 3 };
+  }
+
+  /** No redirect is followed: the token would go with it. */
+  async #ask(method: string, path: string, token: Token | null, body?: object, outer?: AbortSignal): Promise<Answer> {
+    const { url, namespace } = this.#o;
+    const signal = AbortSignal.any([AbortSignal.timeout(answerMs), ...(outer === undefined ? [] : [outer])]);
+    const headers = {
+      "x-vault-request": "true",
+      ...(token !== null && { "x-vault-token": token.text }),
+      ...(namespace !== undefined && { "x-vault-namespace": namespace }),
+      ...(body !== undefined && { "content-type": "application/json" }),
+    };
+    try {
+      const response = await new Promise<IncomingMessage>((resolve, fail) => {
+        const send = url.startsWith("https:") ? httpsRequest : httpRequest;
+        send(`${url}/v1/${path}`, { method, headers, signal, agent: this.#agent }, resolve)
+          .on("error", fail)
+          .end(body && JSON.stringify(body));
+      });
+      return { status: response.statusCode ?? 0, body: await bodyOf(response) };
+    } catch (error) {
+      const { code = "", message } = error as NodeJS.ErrnoException;
+      const cause = signal.aborted ? `no answer in ${answerMs / 1_000} s` : message || code;
+      const remedy =
+        /CERT|SIGNATURE/.test(code) && code !== "ERR_TLS_CERT_ALTNAME_INVALID" ? "; name its authority with --ca" : "";
+      throw this.#unavailable(`cannot reach Vault at ${url}: ${cause.split("\n")[0]}${remedy}`);
+    }
+  }
+
+  #failureOf(answer: Answer): CloudFailure {
+    const [{ status, body }, said] = [answer, wordsOf(answer)];
+    if (status === 403)
+      return this.#failure({ _tag: "Auth", kind: "forbidden", status, message: "the role's policy does not allow reading it" });
+    if (status === 400) return this.#failure({ _tag: "Invalid", status, message: said });
+    if (status === 404) {
+      const isMissing = said === "status 404";
+      const message = body.data?.metadata ? "this version is deleted or destroyed" : isMissing ? "it is not there" : said;
+      return this.#failure({ _tag: "NotFound", eventual: false, status, message });
+    }
+    if (status === 503 && /sealed/i.test(said)) return this.#unavailable(`Vault at ${this.#o.url} is sealed; unseal it`);
+    if (status === 307) return this.#unavailable(`Vault at ${this.#o.url} is a standby that redirects; name the active node`);
+    return this.#unavailable(`Vault at ${this.#o.url} answers: ${said}`);
+  }
+
+  #unavailable(message: string): CloudFailure {
+    return this.#failure({ _tag: "Transient", maybeApplied: false, message });
+  }
+
+  #failure(error: Without<"provider" | "op">): CloudFailure {
+    return new CloudFailure({ ...error, provider: this.#o.provider, op: "read from Vault" });
+  }
+}
+
+/** What is no JSON object counts as empty: a parser's message would repeat it. */
+async function bodyOf(response: IncomingMessage): Promise<Answer["body"]> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    if ((bytes += chunk.length) > answerBytesMax) throw new Error("its answer has more than 1 MiB");
+    chunks.push(chunk);
+  }
+  try {
+    return Object(JSON.parse(Buffer.concat(chunks).toString())) as Answer["body"];
+  } catch {
+    return {};
+  }
+}
+
+function wordsOf({ status, body }: Answer): string {
+  const lines = [body.errors, body.warnings].flat().filter((line) => typeof line === "string");
+  return (
+    lines
+      .join("; ")
+      .replaceAll(/[\s\p{Cc}]+/gu, " ")
+      .trim()
+      .slice(0, 200) || `status ${status}`
+  );
+}

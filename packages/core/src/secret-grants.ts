@@ -1,0 +1,7 @@
+/** Every reason for which an agent may have a secret. A noun whose agents need secrets adds one line. */
+import { workloadGrant, type SecretGrant } from "./secret/grants.ts";
+
+export const secretGrants: readonly SecretGrant[] = [
+  // One a line.
+  workloadGrant,
+];

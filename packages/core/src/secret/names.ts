@@ -1,0 +1,40 @@
+/** Names of secrets, and where each may go (docs/internals/secrets.md). A client can load this file alone. */
+
+export const secretBytesMax = 64 * 1024;
+
+/** An agent fetches secrets over a websocket at this path of a member's port for agents. */
+export const agentSecretsPath = "/v1/agent/secrets";
+
+/** References in one question. */
+export const fetchedMax = 256;
+
+/** The need that an agent meets when it can fetch secrets from members. */
+export const fetchNeed = "cluster-secrets";
+
+/** Undefined for a secret of the whole cluster. */
+export const ownerOf = (path: string): string | undefined => /^tenants\/([^/]+)\//.exec(path)?.[1];
+
+/** What members use themselves. They send it to an address that an operator chooses, so each purpose has folders of its own. */
+export const purposes = {
+  switch: { receiver: "a switch", folders: ["bmc/", "pdu/", "chassis/"] },
+  zone: { receiver: "a zone feed", folders: ["dns/"] },
+  alert: { receiver: "an alert receiver", folders: ["alerts/"] },
+  vault: { receiver: "Vault", folders: ["vault/"] },
+} as const;
+export type Purpose = keyof typeof purposes;
+
+/** Undefined for a secret that agents may get. Letter case is ignored, as some clouds' stores do. */
+export const purposeOf = (path: string): Purpose | undefined =>
+  (Object.keys(purposes) as Purpose[]).find((purpose) =>
+    purposes[purpose].folders.some((folder) => path.toLowerCase().startsWith(folder)),
+  );
+
+/** The member's answer for one reference. `value` is Base64. `isOutage`: a later try may work. */
+export type FetchedSecret = { readonly value: string } | { readonly fault: string; readonly isOutage: boolean };
+
+/** Google's and Azure's stores write `-` for `/`. There `b/db` of the tenant a is also `db` of the tenant a-b: these are such other tenants. */
+export function otherOwnersOf(path: string): readonly string[] {
+  const owner = ownerOf(path);
+  const words = owner === undefined ? [] : path.toLowerCase().split(/[/.-]/).slice(1, -1);
+  return words.map((_word, at) => words.slice(0, at + 1).join("-")).filter((name) => name !== owner);
+}

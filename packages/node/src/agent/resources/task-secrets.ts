@@ -1,0 +1,118 @@
+/** Where a task's secrets come from: the node's file, else a member, else the copy of what it had last (docs/internals/secrets.md). */
+import { isDeepStrictEqual } from "node:util";
+import type { SecretReference } from "@aether/core/config/references";
+import { referencesOf, referenceText } from "@aether/core/workload-spec/secrets";
+import type { AgentFolder } from "../folder.ts";
+import type { AgentPorts } from "../ports.ts";
+import type { Task } from "../runtime/runtime.ts";
+import type { SecretOutage } from "../work/ports.ts";
+import { reasonOf } from "../work/record.ts";
+import { isOutage, type FetchSecrets } from "./fetch-secrets.ts";
+import { SecretCopies, type Copy } from "./secret-copies.ts";
+import { hasSecretFile, secretsIn, type SecretOf } from "./secrets.ts";
+
+export interface SecretSources extends Pick<AgentPorts, "log"> {
+  readonly folder: AgentFolder;
+  /** The agent's private key. */
+  readonly key: string;
+  readonly fetchSecrets?: FetchSecrets;
+}
+
+interface Kept {
+  /** The texts of the node's files by path, for a task that stays; and Base64 of fetched values, by `fetchedKey`. */
+  readonly values: Map<string, string>;
+  /** Why the last fetch did not give these. */
+  readonly faults: Map<string, string>;
+  saved: Copy;
+}
+
+const fetchedKey = (reference: SecretReference): string => `member:${referenceText(reference)}`;
+
+export class TaskSecrets {
+  readonly #s: SecretSources;
+  readonly #copies: SecretCopies;
+  readonly #kept = new Map<string, Promise<Kept>>();
+
+  constructor(sources: SecretSources) {
+    this.#s = sources;
+    this.#copies = new SecretCopies(sources.folder, sources.key);
+  }
+
+  async fetch(task: Task): Promise<SecretOutage | null> {
+    const { folder, fetchSecrets } = this.#s;
+    const absent = referencesOf(task.template, task.tenant).filter((reference) => !hasSecretFile(folder.path, reference));
+    const wanted = [...new Map(absent.map((reference) => [fetchedKey(reference), reference])).values()];
+    if (wanted.length === 0 || fetchSecrets === undefined) return null;
+    const [kept, answers] = await Promise.all([this.#keptOf(task), fetchSecrets(wanted.map(referenceText))]);
+    const outage = answers.find(isOutage);
+    const hasCopy = wanted.every((reference) => kept.values.has(fetchedKey(reference)) || kept.values.has(reference.path));
+    kept.faults.clear();
+    for (const [at, reference] of wanted.entries()) {
+      // All or nothing, so that a new certificate never meets its old key.
+      const [key, answer] = [fetchedKey(reference), outage ?? answers[at]];
+      if (answer === undefined) continue;
+      if ("value" in answer) kept.values.set(key, answer.value);
+      else kept.faults.set(key, answer.fault);
+      if ("fault" in answer && !answer.isOutage && task.template.stay !== true) kept.values.delete(key);
+    }
+    await this.#save(task, kept);
+    return outage === undefined ? null : { why: outage.fault, hasCopy };
+  }
+
+  /** `seal` stores what was read. It never rejects: a full disk must not prevent a start. */
+  async of(task: Task): Promise<{ readonly read: SecretOf; seal(): Promise<void> }> {
+    const [kept, dataDir] = [await this.#keptOf(task), this.#s.folder.path];
+    const files = new Map<string, string>();
+    const read: SecretOf = (path, part) => {
+      const key = fetchedKey({ ...part, path });
+      const isHere = hasSecretFile(dataDir, { ...part, path });
+      const [fetched, fault] = isHere ? [] : [kept.values.get(key), kept.faults.get(key)];
+      if (fetched !== undefined) {
+        if (fault !== undefined) this.#warn("sealed-secret-used", task, fault);
+        return Buffer.from(fetched, "base64");
+      }
+      try {
+        if (fault !== undefined) throw new Error(fault);
+        const text = files.get(path) ?? secretsIn(dataDir)(path);
+        files.set(path, text);
+        if (task.template.stay === true) kept.values.set(path, text).delete(key);
+        return text;
+      } catch (error) {
+        const text = kept.values.get(path);
+        if (text === undefined) throw error;
+        this.#warn("sealed-secret-used", task, error);
+        return text;
+      }
+    };
+    return { read, seal: () => this.#save(task, kept) };
+  }
+
+  forget(id: string): void {
+    this.#kept.delete(id);
+  }
+
+  #keptOf(task: Task): Promise<Kept> {
+    const load = async (): Promise<Kept> => {
+      const saved =
+        (await this.#copies.load(task).catch((error: unknown) => this.#warn("seal-damaged", task, error))) ??
+        new Map<string, string>();
+      return { values: new Map(saved), faults: new Map(), saved };
+    };
+    const kept = this.#kept.get(task.id) ?? load();
+    this.#kept.set(task.id, kept);
+    return kept;
+  }
+
+  async #save(task: Task, kept: Kept): Promise<void> {
+    const copy = new Map(kept.values);
+    if (isDeepStrictEqual(copy, kept.saved)) return;
+    await this.#copies.save(task, copy).then(
+      () => (kept.saved = copy),
+      (error: unknown) => this.#warn("secrets-not-sealed", task, error),
+    );
+  }
+
+  #warn(event: string, { id }: Task, why: unknown): undefined {
+    this.#s.log.warn(event, { task: id, why: reasonOf(why) });
+  }
+}

@@ -1,0 +1,139 @@
+/** A member's sources of secrets: the cluster's own, then the outside store that is declared for the path. */
+import type { Secrets } from "@aether/cloud/provider";
+import { fieldOf } from "@aether/cloud/secrets/secret-field";
+import { theCluster } from "@aether/core/cluster/state";
+import type { SecretReference } from "@aether/core/config/references";
+import type { World } from "@aether/core/kernel/world";
+import { storeFor } from "@aether/core/secret-store/state";
+import { otherOwnersOf, purposeOf, purposes, type FetchedSecret, type Purpose } from "@aether/core/secret/names";
+import { sealedAt } from "@aether/core/secret/state";
+import { tenants } from "@aether/core/tenant/state";
+import { decodeText } from "@aether/core/text/decode-text";
+import { referenceText } from "@aether/core/workload-spec/secrets";
+import { SecretFault } from "./fault.ts";
+import { makeKeyring, type Keyring } from "./keyring.ts";
+import { isClusterFileSecret, secretResolver } from "./lookup.ts";
+import { unseal, type CaKeys } from "./seal.ts";
+import type { OutsideStores } from "./stores.ts";
+
+export interface SecretParts {
+  readonly node: string;
+  readonly store: { readonly world: World };
+  readonly caKeys: CaKeys;
+  readonly provider: {
+    secretsFolder(): string;
+    withCloudStore<T>(use: (store: Secrets) => Promise<T>): Promise<T | undefined>;
+  };
+}
+
+export class MemberSecrets {
+  readonly keyring: Keyring;
+  readonly #p: SecretParts;
+  #stores: Promise<OutsideStores> | undefined;
+
+  constructor(p: SecretParts) {
+    this.#p = p;
+    this.keyring = makeKeyring(p.node, p.caKeys);
+  }
+
+  /** The text of `${secrets:…}`, for the member's own use. Rejects with a message for people; `purposes` says which paths are allowed. */
+  lookUp(text: string, purpose: Purpose): Promise<string> {
+    const { node, provider } = this.#p;
+    const fromStore = async (reference: SecretReference): Promise<string | undefined> => {
+      const own = await this.#own(reference);
+      if (own !== undefined) return textOf(reference, own);
+      // Vault's own credentials never come from Vault.
+      const store = purpose === "vault" ? undefined : storeFor(this.#p.store.world, reference.path);
+      if (store === undefined && !this.#mayHaveCloud()) return undefined;
+      return (await this.stores()).read(store, reference);
+    };
+    const places = {
+      member: node,
+      env: process.env,
+      folder: provider.secretsFolder(),
+      configuration: this.#configuration(),
+      fromStore,
+    };
+    return secretResolver(places, purpose)(text);
+  }
+
+  /** For an agent that is granted these paths. Each secret is read once, so its fields fit together. */
+  forAgent(references: readonly SecretReference[]): Promise<readonly FetchedSecret[]> {
+    const keyring = once(this.keyring);
+    const read = new Map<string, Promise<Buffer>>();
+    const fetch = async ({ field, ...whole }: SecretReference): Promise<FetchedSecret> => {
+      const bytes = read.get(referenceText(whole)) ?? this.#forAgent(whole, keyring);
+      read.set(referenceText(whole), bytes);
+      const value = field === undefined ? await bytes : Buffer.from(textOf({ ...whole, field }, await bytes));
+      return { value: value.toString("base64") };
+    };
+    const failed = (error: Error) => ({ fault: error.message, isOutage: !(error instanceof SecretFault) || error.isOutage });
+    return Promise.all(references.map((reference) => fetch(reference).catch(failed)));
+  }
+
+  /** Loaded at the first use. */
+  stores(): Promise<OutsideStores> {
+    return (this.#stores ??= import("./stores.ts").then(
+      ({ OutsideStores }) => new OutsideStores(this.#p, (text) => this.lookUp(text, "vault")),
+    ));
+  }
+
+  async #forAgent(reference: SecretReference, keyring: Keyring): Promise<Buffer> {
+    const { path, version } = reference;
+    const purpose = purposeOf(path);
+    if (purpose !== undefined)
+      throw new SecretFault(`secret ${path} is kept for ${purposes[purpose].receiver}; use another folder`);
+    const own = await this.#own(reference, keyring);
+    if (own !== undefined) return own;
+    const store = storeFor(this.#p.store.world, path);
+    if (store !== undefined && isClusterFileSecret(this.#configuration(), path))
+      throw new SecretFault(`secret ${path} is refused: the cluster file uses it`);
+    const isTenant = (name: string): boolean => this.#p.store.world.get(tenants, name) !== undefined;
+    if (store !== undefined && store.row.vault === undefined && otherOwnersOf(path).some(isTenant))
+      throw new SecretFault(`secret ${path} is refused: in a cloud's store that name could be another tenant's`);
+    const text = store && (await (await this.stores()).read(store, reference));
+    if (text !== undefined) return Buffer.from(text);
+    throw new SecretFault(
+      version === undefined
+        ? `there is no secret ${path}, in the cluster or in the node's folder secrets; see: aether secret set --help`
+        : `secret ${path}@${version}: only Vault and a cloud's store have versions`,
+    );
+  }
+
+  async #own({ path, version }: SecretReference, keyring = this.keyring): Promise<Buffer | undefined> {
+    const sealed = version === undefined ? sealedAt(this.#p.store.world, path) : undefined;
+    if (sealed === undefined) return undefined;
+    const key = (await keyring()).find(({ id }) => id === sealed.keyId);
+    // During a rotation another member may have the key, and `secret reseal` brings it back.
+    if (key === undefined)
+      throw new SecretFault(
+        `secret ${path} is sealed under another cluster secret; set it again, or: aether secret reseal`,
+        true,
+      );
+    const value = unseal(key, path, sealed);
+    if (value === null) throw new SecretFault(`secret ${path} is damaged; set it again`);
+    return value;
+  }
+
+  #configuration(): unknown {
+    return theCluster(this.#p.store.world)?.row.configuration;
+  }
+
+  #mayHaveCloud(): boolean {
+    return (theCluster(this.#p.store.world)?.row.provider ?? "local") !== "local";
+  }
+}
+
+/** A field of JSON, or the whole text without its last line break. */
+function textOf({ path, field }: SecretReference, bytes: Uint8Array): string {
+  const decoded = decodeText(bytes);
+  if ("fault" in decoded) throw new SecretFault(`secret ${path} is no text in UTF-8`);
+  const text = field === undefined ? decoded.text.replace(/\r?\n$/, "") : fieldOf(decoded.text, field);
+  if (text === null) throw new SecretFault(`secret ${path} is no JSON with the field ${field}`);
+  return text;
+}
+
+function once<T>(make: () => Promise<T>): () => Promise<T> {
+  let made: Promise<T> | undefined;
+  return () => (made ??= make());
+}

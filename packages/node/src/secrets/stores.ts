@@ -1,0 +1,74 @@
+/** Reads from Vault and from the cloud's store, through the interface that they share. */
+import type { CloudError, Secrets } from "@aether/cloud/provider";
+import { VaultClient } from "@aether/cloud/secrets/vault";
+import { theCluster } from "@aether/core/cluster/state";
+import type { SecretReference } from "@aether/core/config/references";
+import type { Stored } from "@aether/core/kernel/world";
+import type { SecretStore, Vault } from "@aether/core/secret-store/events";
+import { secretStores } from "@aether/core/secret-store/state";
+import { result, runPromise } from "effect/Effect";
+import { value as reveal } from "effect/Redacted";
+import { isSuccess } from "effect/Result";
+import { trustSystemAuthorities } from "../identity/system-authorities.ts";
+import { SecretFault } from "./fault.ts";
+import type { SecretParts } from "./service.ts";
+
+const readMs = 10_000;
+/** These say something about the one secret. Anything else may pass. */
+const lasting: readonly CloudError["_tag"][] = ["NotFound", "Invalid", "Unsupported"];
+
+export class OutsideStores {
+  readonly #p: SecretParts;
+  readonly #lookUp: (text: string) => Promise<string>;
+  /** By the store's name. A client keeps its token until the store is changed. */
+  readonly #vaults = new Map<string, { readonly index: number; readonly client: VaultClient }>();
+
+  constructor(p: SecretParts, lookUp: (text: string) => Promise<string>) {
+    [this.#p, this.#lookUp] = [p, lookUp];
+  }
+
+  /** Without a declared store it asks the cloud's. Undefined: there is none. */
+  read(store: Stored<SecretStore> | undefined, reference: SecretReference): Promise<string | undefined> {
+    const read = async (secrets: Secrets): Promise<string> => {
+      const answer = await runPromise(result(secrets.resolve(reference)), { signal: AbortSignal.timeout(readMs) }).catch(
+        () => null,
+      );
+      if (answer === null)
+        throw new SecretFault(`store ${store?.id ?? "of the cloud"} gave no answer in ${readMs / 1_000} s`, true);
+      if (isSuccess(answer)) return reveal(answer.success.value);
+      const error = answer.failure;
+      const isLasting = lasting.includes(error._tag) || (error._tag === "Auth" && error.kind === "forbidden");
+      throw new SecretFault(
+        `${store === undefined ? `At ${error.provider}` : `store ${store.id}`}: ${error.message}`,
+        !isLasting,
+      );
+    };
+    return store?.row.vault === undefined
+      ? this.#p.provider.withCloudStore(read)
+      : read(this.#vault(store, store.row.vault).secrets);
+  }
+
+  /** With a new login, so that a token from before does not hide a wrong secret ID. */
+  async check(store: Stored<SecretStore>, reference: SecretReference | undefined): Promise<void> {
+    if (store.row.vault !== undefined) await this.#vault(store, store.row.vault).logIn();
+    else if ((await this.#p.provider.withCloudStore(async () => true)) === undefined)
+      throw new SecretFault("the cluster's cloud keeps no secrets");
+    if (reference !== undefined) await this.read(store, reference);
+  }
+
+  #vault({ id, index }: Stored, vault: Vault): VaultClient {
+    const { world } = this.#p.store;
+    for (const [name, kept] of this.#vaults) {
+      if (world.get(secretStores, name)?.index === kept.index) continue;
+      kept.client.close();
+      this.#vaults.delete(name);
+    }
+    const known = this.#vaults.get(id)?.client;
+    if (known !== undefined) return known;
+    if (vault.ca === undefined) trustSystemAuthorities();
+    const provider = theCluster(world)?.row.provider ?? "local";
+    const client = new VaultClient({ ...vault, provider, secretId: () => this.#lookUp(vault.secretId) });
+    this.#vaults.set(id, { index, client });
+    return client;
+  }
+}
