@@ -21,6 +21,9 @@ import { routing } from "./routing/routing.ts";
 import { pool } from "./pool/pool.ts";
 import { power } from "./power/power.ts";
 import { auction, placement, volume, workload } from "./scheduler/nouns.ts";
+import { secretGrants } from "./secret-grants.ts";
+import { secretStore } from "./secret-store/secret-store.ts";
+import { secretNoun } from "./secret/secret.ts";
 import { tenant } from "./tenant/tenant.ts";
 import { endpoint, feed } from "./service/nouns.ts";
 import { setting } from "./setting/setting.ts";
@@ -56,6 +59,8 @@ const nouns: readonly Noun[] = [
   fence,
   endpoint,
   feed,
+  secretNoun(secretGrants),
+  secretStore,
   entrance,
   routing,
 ];

@@ -174,6 +174,19 @@ export const apiPaths = {
     set: (name: string) => `/v1/service-feeds/${encode(name)}`,
     remove: (name: string) => `/v1/service-feeds/${encode(name)}`,
   },
+  secrets: {
+    list: "/v1/secrets",
+    get: (name: string) => `/v1/secrets/${encode(name)}`,
+    set: (name: string) => `/v1/secrets/${encode(name)}`,
+    remove: (name: string) => `/v1/secrets/${encode(name)}`,
+    reseal: "/v1/secrets",
+  },
+  secretStores: {
+    list: "/v1/secret-stores",
+    set: (name: string) => `/v1/secret-stores/${encode(name)}`,
+    remove: (name: string) => `/v1/secret-stores/${encode(name)}`,
+    check: (name: string) => `/v1/secret-stores/${encode(name)}/check`,
+  },
   rebalance: {
     plan: "/v1/rebalance",
   },

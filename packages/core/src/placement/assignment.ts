@@ -1,6 +1,6 @@
 /** A placement as its node's view has it, under "placement/ID". */
 import type { Reservation } from "../bid/protocol.ts";
-import type { Template } from "../workload-spec/spec.ts";
+import type { ReloadSignal, Template } from "../workload-spec/spec.ts";
 
 export interface Assignment {
   /** It never goes back to "running". */
@@ -14,6 +14,8 @@ export interface Assignment {
   readonly index: number;
   /** When it changes, the node restarts the instance in place. */
   readonly run: number;
+  /** When it changes, the node rewrites the files with secrets, and signals the instance if any differs. Level 4. */
+  readonly secretsChanged?: { readonly at: number; readonly signal: typeof ReloadSignal.Type };
   /** The due time that a scheduled job runs for, Unix milliseconds. */
   readonly dueAt: number | null;
   readonly tenant: string | null;

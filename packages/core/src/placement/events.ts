@@ -2,7 +2,7 @@ import * as Schema from "effect/Schema";
 import { Stamp } from "../agent/events.ts";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
 import { Index, NodeName, text, Timestamp } from "../kernel/fields.ts";
-import { Name, Resources, WorkloadType } from "../workload-spec/spec.ts";
+import { Name, ReloadSignal, Resources, WorkloadType } from "../workload-spec/spec.ts";
 import { PlacementReport } from "./report.ts";
 
 const first = { v: 1, level: 3 } as const;
@@ -54,6 +54,13 @@ export const PlacementStopOrdered = defineEvent({
   fields: { reason: StopReason, by: optional(Name) },
 });
 export const PlacementRestartOrdered = defineEvent({ ...first, type: "PlacementRestartOrdered", fields: { run: Index } });
+/** A secret in its files was changed at `at`. Its node rewrites them, and signals it. */
+export const PlacementSecretsChanged = defineEvent({
+  type: "PlacementSecretsChanged",
+  v: 1,
+  level: 4,
+  fields: { at: Timestamp, signal: ReloadSignal },
+});
 export const PlacementMoveRequested = defineEvent({ ...first, type: "PlacementMoveRequested", fields: {} });
 /** It has finished, and its instance is to run again. */
 export const PlacementRetired = defineEvent({ ...first, type: "PlacementRetired", fields: {} });
@@ -68,6 +75,7 @@ export const placementEvents = [
   PlacementReported,
   PlacementStopOrdered,
   PlacementRestartOrdered,
+  PlacementSecretsChanged,
   PlacementMoveRequested,
   PlacementRetired,
   PlacementAbandoned,

@@ -2,6 +2,7 @@
 import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Stamp } from "../kernel/view.ts";
 import type { Stored, Table } from "../kernel/world.ts";
+import type { Assignment } from "./assignment.ts";
 import type { PlacementEvent, PlacementMade, StopReason } from "./events.ts";
 import type { PlacementReport } from "./report.ts";
 import { isFinal, type finalPhases } from "./transitions.ts";
@@ -11,6 +12,7 @@ export interface PlacementRow extends Omit<typeof PlacementMade.Type, "type" | "
   readonly slot: string;
   readonly placed: { readonly index: number; readonly at: number };
   readonly stop: StopReason | null;
+  readonly secretsChanged?: NonNullable<Assignment["secretsChanged"]>;
   readonly moving: boolean;
   readonly retired: boolean;
   readonly report: { readonly stamp: Stamp; readonly state: PlacementReport } | null;
@@ -103,6 +105,8 @@ export function evolvePlacement(
       return { ...row, stop: event.reason };
     case "PlacementRestartOrdered":
       return { ...row, run: event.run };
+    case "PlacementSecretsChanged":
+      return { ...row, secretsChanged: { at: event.at, signal: event.signal } };
     case "PlacementMoveRequested":
       return { ...row, moving: true };
     case "PlacementRetired":

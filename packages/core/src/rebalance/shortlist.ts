@@ -10,7 +10,7 @@ import type { Bidder } from "../scheduler/bidders.ts";
 import { candidateOf } from "../scheduler/eligibility.ts";
 import { isReady, type Workload } from "../scheduler/instances.ts";
 import { accountOf } from "../scheduler/ledger.ts";
-import { needsOf } from "../workload-spec/needs.ts";
+import { needsIn } from "../secret/needs.ts";
 import { workloads } from "../workload/state.ts";
 
 /** Answers to the question `bid`, by node. */
@@ -47,7 +47,7 @@ export function shortlist(world: World, answers: Answers, now: number): Shortlis
         settled.set(workload.id, settledSlots(world, workload, now));
       }
       if (settled.get(workload.id)?.has(placement.row.slot) !== true) continue;
-      const needs = needsOf(workload.row.spec.template, workload.row.spec.tenant);
+      const needs = needsIn(world, workload.row.spec);
       const all = new Set([...announced, ...needs]);
       if (all.size > limits.needs) complete = false;
       else {

@@ -14,7 +14,8 @@ import { tenants } from "../tenant/state.ts";
 import { VolumeBound, VolumeMoved } from "../volume/events.ts";
 import { volumeId } from "../volume/order.ts";
 import { volumes, volumesOf } from "../volume/state.ts";
-import { needsOf, portKey } from "../workload-spec/needs.ts";
+import { needsIn } from "../secret/needs.ts";
+import { portKey } from "../workload-spec/needs.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
 import type { Batch } from "./batch.ts";
 import { bidOf, type Bidder, type Field } from "./bidders.ts";
@@ -49,7 +50,7 @@ export class WorkloadAuction {
     [this.#batch, this.#workload, this.#spec] = [batch, workload, spec];
     this.#rules = rulesOf(batch.world, spec.constraints.pool);
     this.#reservation = reservationOf(spec.template);
-    this.#needs = needsOf(spec.template, spec.tenant);
+    this.#needs = needsIn(batch.world, spec);
     this.#ports = spec.template.ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol)));
     this.#spread = new Spread(
       batch.world,

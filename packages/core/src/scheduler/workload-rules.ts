@@ -8,6 +8,7 @@ import { tenantOf } from "../kernel/tenancy.ts";
 import type { World } from "../kernel/world.ts";
 import { actorRefusal } from "../operator/decide.ts";
 import { PlacementRetired } from "../placement/events.ts";
+import { reactionRefusal } from "../secret/announce.ts";
 import { specRefusal } from "../tenant/policy.ts";
 import { noTenant, tenants } from "../tenant/state.ts";
 import { backupPolicyRefusal } from "../volume-job/policy-refusal.ts";
@@ -37,7 +38,10 @@ export const workloadRules = [
     const tenant = tenantOf(context.actor);
     const spec = tenant === undefined ? given : { tenant, ...given };
     const refusal =
-      actorRefusal(world, context) ?? tenantRefusal(world, context.actor, id, spec) ?? refusalOf(world, context.actor, id, spec);
+      actorRefusal(world, context) ??
+      tenantRefusal(world, context.actor, id, spec) ??
+      reactionRefusal(world, spec) ??
+      refusalOf(world, context.actor, id, spec);
     if (refusal !== null) return refusal;
     const changes = eventsTo(id, world.get(workloads, id)?.row, { spec, state: "running" });
     // The reasons on record are those of another spec.

@@ -6,6 +6,8 @@ import type { DomainEvent } from "../kernel/event.ts";
 import { tenantOf } from "../kernel/tenancy.ts";
 import { OperatorRevoked } from "../operator/events.ts";
 import { peopleOf } from "../operator/view.ts";
+import { SecretForgotten } from "../secret/events.ts";
+import { secrets } from "../secret/state.ts";
 import { workloads } from "../workload/state.ts";
 import { RemoveTenant, SetTenant } from "./commands.ts";
 import { TenantRemoved, TenantSet } from "./events.ts";
@@ -39,6 +41,7 @@ export const tenantRules = [
         );
       events.push(...untagged(digest, own));
     }
+    for (const secret of world.by(secrets, "owner", id)) events.push(SecretForgotten.of(secret.id, {}));
     return { events: [...events, TenantRemoved.of(id, {})] };
   }),
 ];

@@ -2,8 +2,8 @@
 import * as Schema from "effect/Schema";
 import { GroupName, LabelKey } from "../agent-token/profile.ts";
 import { NodeName } from "../kernel/fields.ts";
-import { Kind, replicasMax, Template, VolumeDriver, WorkloadType } from "../workload-spec/spec.ts";
 import { backupSection } from "./backup-section.ts";
+import { Kind, replicasMax, SecretReaction, Template, VolumeDriver, WorkloadType } from "../workload-spec/spec.ts";
 import * as is from "./values.ts";
 
 export interface Key<A = unknown> extends is.Value<A> {
@@ -60,6 +60,12 @@ export const runKeys = {
   singleton: key(is.truth, "true", "`false`", "Never placed twice. Its agent stops it when it is cut off."),
   stay: key(is.truth, "true", "`false`", "Never moves, and runs without members: see [edge sites](edge-sites.md)."),
   environment: withSecrets(key(is.variables, '{ LOG_LEVEL = "info" }', "none", "Environment variables.")),
+  on_secret_change: key(
+    is.oneOf(SecretReaction),
+    '"SIGHUP"',
+    "restart",
+    "What a [changed secret](secrets.md#when-a-secret-changes) does to running instances.",
+  ),
   labels: key(is.labels, '{ team = "shop" }', "none", "Your own notes on the workload."),
 };
 

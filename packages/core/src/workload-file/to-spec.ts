@@ -56,6 +56,7 @@ export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
     },
     ...(by !== undefined && { spread: { by, strict } }),
     maxUnavailable: file.max_unavailable ?? 1,
+    ...given({ onSecretChange: file.on_secret_change }),
     template: templateOf(file, pinned, type === "job"),
     ...(file.backup && { backup: backupPolicyOf(file.backup, (written) => cronNicknames.get(written) ?? written) }),
   };

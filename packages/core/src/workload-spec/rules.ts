@@ -36,7 +36,9 @@ export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
 
 const fault = (path: SpecFault["path"], message: string, hint: string): SpecFault => ({ path, message, hint });
 
-function* typeFaults({ type, schedule, template }: WorkloadSpec): Faults {
+function* typeFaults({ type, schedule, template, onSecretChange }: WorkloadSpec): Faults {
+  if (template.kind === "vm" && onSecretChange?.startsWith("SIG") === true)
+    yield fault(["onSecretChange"], "a machine cannot be signalled", 'write "restart" or "none"');
   if (type === "job" && template.restart.when === "always")
     yield fault(["template", "restart", "when"], "a job that always restarts never ends", 'write "on-failure" or "never"');
   if (schedule === undefined) return;

@@ -132,6 +132,9 @@ export const Constraints = Schema.Struct({
 });
 export type Constraints = typeof Constraints.Type;
 
+export const ReloadSignal = Schema.Literals(["SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH"]);
+export const SecretReaction = Schema.Literals(["restart", "none", ...ReloadSignal.literals]);
+
 export const WorkloadSpec = Schema.Struct({
   type: WorkloadType,
   /** A daemon has one instance on each matching node instead. */
@@ -145,6 +148,8 @@ export const WorkloadSpec = Schema.Struct({
   spread: optional(Schema.Struct({ by: LabelKey, strict: Schema.Boolean })),
   /** How many instances an update, a restart or a drain may have down at a time. */
   maxUnavailable: between(1, replicasMax),
+  /** What a changed secret of the cluster does to its instances. Default: restart. Feature level 4. */
+  onSecretChange: optional(SecretReaction),
   template: Template,
   backup: optional(BackupPolicy),
 });

@@ -16,8 +16,9 @@ import type { AgentPorts, Orders, Work } from "./ports.ts";
 import type { Replicator } from "./replication/replicator.ts";
 import { checkHealth } from "./resources/health-check.ts";
 import { Resources } from "./resources/resources.ts";
-import { SealedSecrets } from "./resources/sealed-secrets.ts";
 import { secretsIn, withSecrets } from "./resources/secrets.ts";
+import type { FetchSecrets } from "./resources/fetch-secrets.ts";
+import { TaskSecrets } from "./resources/task-secrets.ts";
 import { TaskStore } from "./resources/task-store.ts";
 import { Runtimes } from "./runtime/list.ts";
 import type { ExecRequest, Execution } from "./runtime/runtime.ts";
@@ -36,6 +37,8 @@ export interface NodeWorkOptions extends Pick<AgentPorts, "boot" | "clock" | "lo
   /** The agent's private key, which seals secrets. */
   readonly key: string;
   readonly artifacts: Pick<ArtifactCache, "fetch" | "keepOnly">;
+  /** Without it the node has only its own files. */
+  readonly fetchSecrets?: FetchSecrets;
   /** The IP address at which workloads answer. */
   readonly address: () => Promise<string>;
   readonly sensors: () => Pick<Telemetry, "temperatures" | "wear">;
@@ -94,7 +97,7 @@ export class NodeWork implements Work {
       ...o,
       store,
       runtimes,
-      secrets: new SealedSecrets(readSecret, o.folder, o.key, o.log),
+      secrets: new TaskSecrets(o),
       dataDir: o.folder.path,
       view: () => this.#view,
       copied: async (id) => this.#replicator?.idle(id),
@@ -123,6 +126,7 @@ export class NodeWork implements Work {
       deadman: this.#deadman,
       store,
       resources: this.#resources,
+      secrets: this.#resources,
       runtimeOf: runtimes.of,
       checkHealth: (task, signal) => checkHealth(task, (command) => this.exec(task.id, { command }), signal),
       onChange: () => {

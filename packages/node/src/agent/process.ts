@@ -19,6 +19,7 @@ import { NodeWork } from "./node-work.ts";
 import type { AgentIdentity, AgentPorts, Ending, View } from "./ports.ts";
 import { addressTowards } from "./resources/addresses.ts";
 import { endWork } from "./resources/end-work.ts";
+import { secretFetcher } from "./resources/fetch-secrets.ts";
 import { AgentStreams } from "./streams/serve.ts";
 import { Sampler } from "./telemetry/sampler.ts";
 import { emptyView, ownView } from "./view.ts";
@@ -151,6 +152,7 @@ export class AgentProcess {
       clock: this.#clock,
       folder: this.#folder,
       artifacts: new ArtifactCache(this.#folder.path, () => ({ key, ...agent().access })),
+      fetchSecrets: secretFetcher(key, agent),
       address: async () => workloadHost ?? addressTowards([agent().session.member ?? [], agent().access.addresses].flat()),
       sensors: () => this.#sampler.sensors,
       onChange: () => agent().report(),

@@ -7,7 +7,7 @@ import { rulesOf } from "@aether/core/pool/state";
 import type { Workload } from "@aether/core/scheduler/instances";
 import { reservationOf } from "@aether/core/scheduler/ledger";
 import type { Vacancy } from "@aether/core/scheduler/vacancy";
-import { needsOf } from "@aether/core/workload-spec/needs";
+import { needsIn } from "@aether/core/secret/needs";
 import type { Constraints } from "@aether/core/workload-spec/spec";
 import type { Question, Reply } from "../sessions/questions.ts";
 import type { Candidates } from "./candidates.ts";
@@ -41,7 +41,7 @@ export class BatchAnnouncement {
   /** `tries`: how often it has been announced as it is now. */
   add({ id, version, row: { spec } }: Workload, vacancies: readonly Vacancy[], tries: number): void {
     const selection = this.#select(vacancies.some(({ node }) => node === undefined) ? spec.constraints : null);
-    const needs = [...needsOf(spec.template, spec.tenant), ...this.#pin(vacancies, tries)];
+    const needs = [...needsIn(this.#world, spec), ...this.#pin(vacancies, tries)];
     const request = { pool: spec.constraints.pool, reservation: reservationOf(spec.template), needs };
     this.#requests.set(JSON.stringify(request), request);
     for (const need of needs) this.#needs.add(need);

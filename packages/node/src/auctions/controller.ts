@@ -13,6 +13,8 @@ import { isActive, placements, workloadOf } from "@aether/core/placement/state";
 import { pools } from "@aether/core/pool/state";
 import { hasOnlyDaemons } from "@aether/core/scheduler/instances";
 import { planOf } from "@aether/core/scheduler/plan";
+import { secretStores } from "@aether/core/secret-store/state";
+import { secrets } from "@aether/core/secret/state";
 import { tenants } from "@aether/core/tenant/state";
 import { volumeJobs } from "@aether/core/volume-job/state";
 import { volumes } from "@aether/core/volume/state";
@@ -42,7 +44,9 @@ const [largeInstances, pauseMsPerInstance] = [100, 0.1];
 
 export const workloadController = (ports: AuctionPorts): NodeController => ({
   name: "workloads",
-  watches: [workloads, placements, volumes, volumeJobs, agents, fences, pools, tenants, generations].map(({ name }) => name),
+  watches: [workloads, placements, volumes, volumeJobs, agents, fences, pools, tenants, generations, secrets, secretStores].map(
+    ({ name }) => name,
+  ),
   start: (context) => new Scheduler(context, ports),
 });
 
@@ -101,7 +105,7 @@ class Scheduler implements Reconciler {
     if (freeing.length > 0 || stored.length > 0) this.#queue.capacityChanged();
     const nodes = [...changed(agents), ...changed(fences)].filter((name) => this.#candidates.refresh(name));
     for (const node of nodes) this.#markOn(node);
-    if (nodes.length > 0 || changed(tenants).length > 0) this.#nodesChanged();
+    if (nodes.length > 0 || [tenants, secrets, secretStores].some((noun) => changed(noun).length > 0)) this.#nodesChanged();
   }
 
   #noticeReturns(wakeup: Wakeup, now: number): void {

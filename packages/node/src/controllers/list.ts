@@ -13,6 +13,8 @@ import { replicationController, type ReplicationPorts } from "../replication/con
 import { fromPure, type NodeController } from "../runner/controller.ts";
 import { Runner, type RunnerParts } from "../runner/runner.ts";
 import { volumeJobController } from "../volume-jobs/controller.ts";
+import type { Keyring } from "../secrets/keyring.ts";
+import { resealController } from "../secrets/reseal.ts";
 import { handOver } from "./handover.ts";
 import { leaderControllers, type LeaderDutiesOptions } from "./leader-duties.ts";
 import { refusalController, type RefusalControllerParts } from "./refusal-recorder.ts";
@@ -36,6 +38,8 @@ export interface ControllerPorts
   readonly artifacts?: readonly NodeController[];
   /** The simulator has no resolvers. */
   readonly names?: readonly NodeController[];
+  /** The simulator has no keys. */
+  readonly secrets?: { readonly keyring: Keyring };
   /** The simulator has no files to copy. */
   readonly copyVolume?: ReplicationPorts["copyVolume"];
 }
@@ -51,6 +55,7 @@ export function startControllers(ports: ControllerPorts): Runner {
     refusalController(p),
     p.liveness,
     ...(p.artifacts ?? []),
+    ...(p.secrets === undefined ? [] : [resealController(p.secrets.keyring)]),
     workloadController(p),
     ...(p.names ?? []),
     ...(p.copyVolume === undefined ? [] : [replicationController({ ...p, copyVolume: p.copyVolume })]),

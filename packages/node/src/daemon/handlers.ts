@@ -13,6 +13,7 @@ import { logHandlers } from "../server/log-handlers.ts";
 import { memberHandlers, restartAfterAnswer, type MemberParts } from "../server/member-handlers.ts";
 import { operatorHandlers } from "../server/operator-handlers.ts";
 import { powerHandlers } from "../server/power-handlers.ts";
+import { secretHandlers } from "../server/secret-handlers.ts";
 import { raftHandlers, streamHandlers } from "../server/socket-handlers.ts";
 import { readinessHandler, statusHandlers, type StatusParts } from "../server/status-handlers.ts";
 import { upgradeHandlers, type UpgradeParts } from "../server/upgrade-handlers.ts";
@@ -34,6 +35,7 @@ export const daemonHandlers = (): Handler<Aetherd>[] => [
   ...whileRunning(operatorHandlers, (s, d) => ({ ...s.operations, authority: () => d.tls.authority() })),
   ...whileRunning([...agentHandlers, ...auctionHandlers], (s) => ({ ...s.operations, agents: s.agents })),
   ...whileRunning(powerHandlers, (s) => ({ ...s.operations, openSwitch: s.openSwitch })),
+  ...whileRunning(secretHandlers, (s) => ({ ...s.operations, secrets: s.secrets })),
   ...whileRunning(upgradeHandlers, upgradeParts),
   ...whileRunning(streamHandlers(), (s) => s.streams),
   ...whileRunning(accessHandlers(), (s) => s.access),

@@ -1,7 +1,7 @@
-import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { SealedSecrets } from "../agent/resources/sealed-secrets.ts";
+import { TaskSecrets } from "../agent/resources/task-secrets.ts";
 import { dataDirOf, taskOf } from "../agent/runtime/testing/task.ts";
 import { agentFolder } from "../configuration/agent-folder.ts";
 
@@ -11,12 +11,12 @@ function box(template: Parameters<typeof taskOf>[0] = { stay: true }) {
   const log = { info: () => undefined, warn: (event: string) => void warnings.push(event) };
   /** `value`: what the source has. */
   async function start(value: string | null, { key = "key", id = task.id } = {}): Promise<string> {
-    const source = (): string => {
-      if (value === null) throw new Error("no source");
-      return value;
-    };
-    const secrets = await new SealedSecrets(source, agentFolder(dataDirOf(task)), key, log).of({ ...task, id });
-    const text = secrets.read("db");
+    const source = join(dataDirOf(task), "secrets");
+    mkdirSync(source, { recursive: true });
+    if (value === null) rmSync(join(source, "db"), { force: true });
+    else writeFileSync(join(source, "db"), value);
+    const secrets = await new TaskSecrets({ folder: agentFolder(dataDirOf(task)), key, log }).of({ ...task, id });
+    const text = secrets.read("db", {}).toString();
     await secrets.seal();
     return text;
   }
@@ -35,8 +35,8 @@ it("a seal opens for no other key or task, and is written anew from the source",
   const { start, folder } = box();
   await start("word");
   cpSync(folder, join(folder, "../other"), { recursive: true });
-  await expect(start(null, { id: "other" })).rejects.toThrow("no source");
-  await expect(start(null, { key: "other" })).rejects.toThrow("no source");
+  await expect(start(null, { id: "other" })).rejects.toThrow("is not in the agent's data folder");
+  await expect(start(null, { key: "other" })).rejects.toThrow("is not in the agent's data folder");
   await start("word", { key: "other" });
   expect(await start(null, { key: "other" })).toBe("word");
 });

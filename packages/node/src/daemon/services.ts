@@ -17,6 +17,8 @@ import { handOver } from "../controllers/handover.ts";
 import { startControllers, type ControllerPorts } from "../controllers/list.ts";
 import type { Runner } from "../runner/runner.ts";
 import { startOwnAddress } from "../controllers/own-address.ts";
+import { secretsForAgents } from "../secrets/serve.ts";
+import type { MemberSecrets } from "../secrets/service.ts";
 import { makeSwitches } from "../fencing/switches.ts";
 import { sign } from "../identity/signing.ts";
 import { startPeerRounds } from "../controllers/peer-rounds.ts";
@@ -42,6 +44,7 @@ export interface Services {
   readonly access: StreamService;
   readonly streams: StreamDeps;
   readonly agents: AgentService;
+  readonly secrets: MemberSecrets;
   readonly openSwitch: ControllerPorts["openSwitch"];
   /** Ends everything; first hands over leadership when asked to, within a limit. */
   stop(handingOver: boolean): Promise<void>;
@@ -60,8 +63,8 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   const stopRounds = roundsOf(d, member, (statuses) => (heard = statuses));
   const backups = backupsOf(d, store, gateway);
   const artifacts = artifactsOf(d, store, gateway, backups);
-  const agents = agentsOf(d, member, gateway, artifacts);
-  const switches = makeSwitches({ configuration: d.configuration, store, dialAt: d.dialAt, now: d.clock.now });
+  const switches = switchesOf(d, store);
+  const agents = agentsOf(d, member, gateway, artifacts, switches.secrets);
   const access = accessOf(d, member, gateway, agents);
   const controllers = controllersOf(d, member, {
     ...switches,
@@ -94,7 +97,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     member,
     artifacts,
     agents,
-    openSwitch: switches.openSwitch,
+    ...switches,
     operations: {
       node: node.name,
       store,
@@ -120,6 +123,9 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     stop: (handingOver) => (stopped ??= stop(handingOver)),
   };
 }
+
+const switchesOf = ({ configuration, dialAt, clock, tls }: Aetherd, store: EventStore) =>
+  makeSwitches({ configuration, store, dialAt, now: clock.now, caKeys: () => tls.caKeys() });
 
 function roundsOf(
   d: Aetherd,
@@ -256,6 +262,7 @@ function agentsOf(
   { member, store }: RunningMember<PeerTransport>,
   gateway: Gateway,
   artifacts: ArtifactService,
+  secrets: MemberSecrets,
 ): AgentService {
   const { cluster, node, listen } = d.configuration;
   return new AgentService({
@@ -264,6 +271,7 @@ function agentsOf(
     member,
     listen,
     serveArtifact: artifactsForAgents(artifacts, cluster.id),
+    serveSecrets: secretsForAgents({ secrets, store, gateway, clusterId: cluster.id, clock: d.clock.now }),
     registry,
     store,
     gateway,

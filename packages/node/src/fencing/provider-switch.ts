@@ -2,20 +2,20 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { memberRegistryOf } from "@aether/cloud/local/layout";
+import type { Secrets } from "@aether/cloud/provider";
 import { agents, isJudged } from "@aether/core/agent/state";
 import { theCluster } from "@aether/core/cluster/state";
 import type { NodeFile } from "@aether/core/config/node-file";
-import type { SecretReference } from "@aether/core/config/references";
 import { fences } from "@aether/core/fence/state";
 import { isProvided } from "@aether/core/fencing/state";
 import { isCloud } from "@aether/core/kernel/grammar";
 import type { World } from "@aether/core/kernel/world";
 import { members } from "@aether/core/node/state";
-import { value as reveal } from "effect/Redacted";
 import { lookAtAddress } from "../client/look-at-address.ts";
 import type { OpenProvider } from "../fleet/connect.ts";
+import type { CaKeys } from "../secrets/seal.ts";
+import { MemberSecrets } from "../secrets/service.ts";
 import type { PowerSwitch, ResolveSecret } from "./power-switch.ts";
-import { secretResolver } from "./secrets.ts";
 
 export interface MemberParts {
   readonly configuration: NodeFile;
@@ -23,17 +23,22 @@ export interface MemberParts {
   readonly dialAt: (address: string) => string;
   /** Cluster time. */
   readonly now: () => number;
+  /** Without them the cluster's own secrets cannot be read. */
+  readonly caKeys?: CaKeys;
 }
 
 const localBootMs = 10_000;
 
 export class MemberProvider {
+  readonly secrets: MemberSecrets;
   readonly #p: MemberParts;
   /** Switches that are open together share the vendor's login and rate limit. */
   #shared: { readonly opened: Promise<OpenProvider | { readonly why: string }>; users: number } | null = null;
 
   constructor(p: MemberParts) {
     this.#p = p;
+    const { configuration, store, caKeys = async () => [] } = p;
+    this.secrets = new MemberSecrets({ node: configuration.node.name, store, caKeys, provider: this });
   }
 
   async openSwitch(node: string, signal: AbortSignal): Promise<PowerSwitch> {
@@ -47,17 +52,24 @@ export class MemberProvider {
     return new CloudSwitch(parts, node, signal);
   }
 
-  readonly resolveSecret: ResolveSecret = (reference) => {
-    const [{ configuration, store }, root] = [this.#p, this.#localRoot()];
-    return secretResolver({
-      member: configuration.node.name,
-      env: process.env,
-      // Beside the data folder, which a repair may move away.
-      folder: join(dirname(root === null ? configuration.dataDir : dirname(root)), "secrets"),
-      configuration: theCluster(store.world)?.row.configuration,
-      fromStore: (wanted) => this.#fromStore(wanted),
-    })(reference);
-  };
+  readonly resolveSecret: ResolveSecret = (reference) => this.secrets.lookUp(reference, "switch");
+
+  /** Beside the data folder, which a repair may move away. */
+  secretsFolder(): string {
+    const root = this.#localRoot();
+    return join(dirname(root === null ? this.#p.configuration.dataDir : dirname(root)), "secrets");
+  }
+
+  /** Undefined where there is no cloud, or it keeps no secrets. */
+  async withCloudStore<T>(use: (store: Secrets) => Promise<T>): Promise<T | undefined> {
+    if (!this.#isInCloud()) return undefined;
+    const { provider, close } = await this.#connect();
+    try {
+      return provider.secrets && (await use(provider.secrets));
+    } finally {
+      await close();
+    }
+  }
 
   async #openLocal(name: string, signal: AbortSignal): Promise<PowerSwitch> {
     const [{ node, dataDir }, { world }, root] = [this.#p.configuration, this.#p.store, this.#localRoot()];
@@ -83,20 +95,6 @@ export class MemberProvider {
 
   #isInCloud(): boolean {
     return isCloud(theCluster(this.#p.store.world)?.row.provider ?? "local");
-  }
-
-  async #fromStore(reference: SecretReference): Promise<string | undefined> {
-    if (!this.#isInCloud()) return undefined;
-    const { ask } = await import("../fleet/calls.ts");
-    const { provider, close } = await this.#connect();
-    try {
-      if (provider.secrets === undefined) return undefined;
-      const asked = await ask(provider.secrets.resolve(reference), AbortSignal.timeout(30_000));
-      if (asked.ok) return reveal(asked.value.value);
-      throw new Error(`At ${provider.name}: ${asked.error.message}`);
-    } finally {
-      await close();
-    }
   }
 
   async #connect(): Promise<OpenProvider> {

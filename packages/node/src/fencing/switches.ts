@@ -8,9 +8,10 @@ export function makeSwitches(p: MemberParts): {
   readonly openSwitch: OpenSwitch;
   readonly resolveSecret: ResolveSecret;
   readonly openEnclosure: OpenEnclosure;
+  readonly secrets: MemberProvider["secrets"];
 } {
   const provider = new MemberProvider(p);
-  const { resolveSecret } = provider;
+  const { resolveSecret, secrets } = provider;
   const openEnclosure: OpenEnclosure = async (manager, signal) =>
     (await import("../chassis/enclosure.ts")).openEnclosure(manager, await resolveSecret(manager.password), signal);
   const openSwitch: OpenSwitch = async (node, level, signal) => {
@@ -29,5 +30,5 @@ export function makeSwitches(p: MemberParts): {
       }
     }
   };
-  return { openSwitch, resolveSecret, openEnclosure };
+  return { openSwitch, resolveSecret, openEnclosure, secrets };
 }

@@ -45,12 +45,17 @@ export class MemberCertificate implements TlsMaterial {
 
   /** The CA, from the cluster secret or else from the key beside the CA's certificate. Rejects with why this member cannot sign. */
   async authority(): Promise<ClusterCa> {
+    return caOfKey((await this.caKeys())[0], this.#configuration.cluster.name, this.ca);
+  }
+
+  /** The CA's private keys, the one that seals secrets first. */
+  async caKeys(): Promise<readonly [string, ...string[]]> {
     const { cluster, fleet, tls } = this.#configuration;
     const [secretFile, caFile] = [pathOf(fleet?.clusterSecret), pathOf(tls.ca)];
     const file = secretFile ?? (caFile === null ? null : caKeyFile(caFile));
     if (file === null) throw new Error("its configuration names no fleet.clusterSecret");
     const text = await readFile(file, "utf8");
-    return caOfKey(secretFile === null ? text : deriveCaKey(text.replace(/\r?\n$/, ""), cluster.name), cluster.name, this.ca);
+    return [secretFile === null ? text : deriveCaKey(text.replace(/\r?\n$/, ""), cluster.name)];
   }
 
   async #check(): Promise<void> {

@@ -10,7 +10,7 @@ import { placements } from "@aether/core/placement/state";
 import { answers, lossOf, replicationOf, reviewReplica, specOfVolume, userOfVolume } from "@aether/core/scheduler/replicas";
 import { AssignReplica, RecordVolumeCopy, ReviewReplica } from "@aether/core/volume/commands";
 import { volumes, type Volume } from "@aether/core/volume/state";
-import { needsOf } from "@aether/core/workload-spec/needs";
+import { needsIn } from "@aether/core/secret/needs";
 import type { Replication } from "@aether/core/workload-spec/spec";
 import { workloads } from "@aether/core/workload/state";
 import { reasonOf } from "../agent/work/record.ts";
@@ -126,7 +126,7 @@ class Replicas implements Reconciler {
     const { pool } = spec.constraints;
     this.#candidates.refreshAll();
     const { nodes: names } = this.#candidates.select(spec.constraints);
-    const requests = [{ pool, reservation: noReservation, needs: needsOf(spec.template, spec.tenant) }];
+    const requests = [{ pool, reservation: noReservation, needs: needsIn(this.#world, spec) }];
     const body: Announcement = { v: bidVersion, pools: { [pool]: bidRulesOf(this.#world, pool) }, requests };
     const replies = await this.#p.askAgents({ names, topic: bidTopic, body, withinMs: bidMs });
     await this.#context.submit(

@@ -7,6 +7,7 @@ import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import { sessionAlpn, sessionPath } from "@aether/core/agent-protocol/endpoint";
 import { agentFrameBytesMax, memberFrameBytesMax, type Link } from "@aether/core/agent-protocol/frames";
 import { agentArtifactsPath } from "@aether/core/artifact/names";
+import { agentSecretsPath } from "@aether/core/secret/names";
 import { systemClock } from "@aether/raft/driver/system-clock";
 import { WebSocketServer, type WebSocket } from "ws";
 import { isRefusal, readIdentity, type RefusalReason } from "../identity/certificate-identity.ts";
@@ -19,6 +20,8 @@ import type { Tickets } from "./tickets.ts";
 
 export type ServeArtifact = (agent: AgentCertificate, request: IncomingMessage, response: ServerResponse) => void;
 
+export type ServeSecrets = (agent: AgentCertificate, websocket: WebSocket) => void;
+
 export interface ListenerOptions {
   readonly host: string;
   readonly port: number;
@@ -29,6 +32,7 @@ export interface ListenerOptions {
   readonly connectionsMax: number;
   readonly onFull: () => void;
   readonly serveArtifact?: ServeArtifact;
+  readonly serveSecrets?: ServeSecrets | undefined;
   readonly onRefused: SessionPorts["onRefused"];
 }
 
@@ -96,6 +100,9 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
     if (takeStream !== undefined) {
       clearTimeout(agent?.timer);
       websockets.handleUpgrade(request, socket, head, takeStream);
+    } else if (request.url === agentSecretsPath && agent !== undefined && o.serveSecrets !== undefined) {
+      clearTimeout(agent.timer);
+      websockets.handleUpgrade(request, socket, head, (websocket) => o.serveSecrets?.(agent.certificate, websocket));
     } else if (request.url === sessionPath && accept !== undefined) websockets.handleUpgrade(request, socket, head, accept);
     else socket.destroy();
   });

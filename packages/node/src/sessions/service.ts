@@ -11,7 +11,7 @@ import { readOpenFilesMax } from "../process/usage.ts";
 import { askMembers } from "./ask-members.ts";
 import { keepAuthority } from "./authority.ts";
 import { Hub } from "./hub.ts";
-import { listenForAgents, type ServeArtifact } from "./listener.ts";
+import { listenForAgents, type ServeArtifact, type ServeSecrets } from "./listener.ts";
 import { Liveness } from "./liveness.ts";
 import type { Confirmation, Heard, SessionPorts } from "./ports.ts";
 import type { Question, Reply } from "./questions.ts";
@@ -22,6 +22,7 @@ export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "tellLea
   readonly store: EventStore;
   readonly member: number;
   readonly serveArtifact: ServeArtifact;
+  readonly serveSecrets?: ServeSecrets | undefined;
   /** Of the member's API. */
   readonly listen: HostPort;
   readonly tls: TlsMaterial & { authority(): Promise<ClusterCa> };
@@ -129,6 +130,7 @@ export class AgentService {
         connectionsMax: max,
         onFull,
         serveArtifact: this.#p.serveArtifact,
+        serveSecrets: this.#p.serveSecrets,
         onRefused,
       });
       this.fault = null;

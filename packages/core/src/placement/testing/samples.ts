@@ -35,6 +35,7 @@ export const samples = [
   }),
   events.PlacementStopOrdered.of(id, { reason: "preempted", by: "db" }),
   events.PlacementRestartOrdered.of(id, { run: 2 }),
+  events.PlacementSecretsChanged.of(id, { at: 1_795_261_500_000, signal: "SIGHUP" }),
   events.PlacementMoveRequested.of(id, {}),
   events.PlacementRetired.of(id, {}),
   events.PlacementAbandoned.of(id, {}),

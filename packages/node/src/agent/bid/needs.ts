@@ -1,5 +1,6 @@
 /** Checks the needs of docs/internals/workloads.md, and remembers the answers that are slow to get. */
 import { stat } from "node:fs/promises";
+import { fetchNeed } from "@aether/core/secret/names";
 import { portKey } from "@aether/core/workload-spec/needs";
 import type { AgentClock } from "../ports.ts";
 import { lackOfPort } from "../resources/addresses.ts";
@@ -99,6 +100,6 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
       return isOurs ? null : lackOfPort(Number(first), second);
     }
     default:
-      return runtimes.probe(need);
+      return need === fetchNeed ? null : runtimes.probe(need);
   }
 }

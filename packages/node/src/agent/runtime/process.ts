@@ -5,7 +5,7 @@ import { needsLease } from "@aether/core/workload-spec/lease";
 import { asAccount, handOver, homeOf, lackOfUser, volumePathOf } from "./account.ts";
 import { execute } from "./execution.ts";
 import type { Launcher } from "./launcher.ts";
-import { livesFunction } from "./processes.ts";
+import { livesFunction, sendSignal } from "./processes.ts";
 import { removeTree } from "./remove-tree.ts";
 import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "./runtime.ts";
 import { systemPath, type Program } from "./shim.ts";
@@ -64,6 +64,11 @@ export class ProcessRuntime implements Runtime {
 
   observe = (task: Task): Promise<Observation> => this.#launcher.observe(task);
   stop = (task: Task, graceMs: number): Promise<void> => this.#launcher.stop(task, task.template.stop.signal, graceMs);
+
+  signal(task: Task, signal: NodeJS.Signals): void {
+    const { pid } = this.#launcher.locate(task);
+    if (pid !== undefined) sendSignal(pid, signal);
+  }
 
   async remove(task: Task): Promise<void> {
     await this.#launcher.remove(task);

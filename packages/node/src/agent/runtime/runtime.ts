@@ -60,6 +60,8 @@ export interface Runtime {
   observe(task: Task): Promise<Observation>;
   /** Asks it to end, kills it after the grace, and resolves when nothing of it runs. */
   stop(task: Task, graceMs: number): Promise<void>;
+  /** Signals the main process alone, if it runs. A machine has none. */
+  signal?(task: Task, signal: NodeJS.Signals): void;
   /** Frees all but its log and volumes. */
   remove(task: Task): Promise<void>;
   /** Runs a command inside a running task: for health checks, `exec`, `shell` and `cp`. */

@@ -103,6 +103,11 @@ export class ContainerRuntime implements Runtime {
     await seen.exited;
   }
 
+  signal(task: Task, signal: NodeJS.Signals): void {
+    const pid = this.#launcher.runs(task) ? pidOf(task) : null;
+    if (pid !== null) sendSignal(pid, signal);
+  }
+
   async remove(task: Task): Promise<void> {
     await this.stop(task, 0);
     await this.#images.touch(task);
