@@ -30,7 +30,7 @@ export const operatorCommands: readonly CommandSpec[] = [
   },
   {
     path: ["operator", "list"],
-    summary: "Show who has access, and until when",
+    summary: "Show who has access or is logged in, and until when",
     examples: [{ line: "aether operator list -o wide", about: "with the reasons of revocations" }],
     args: [],
     flags: [],
@@ -42,7 +42,7 @@ export const operatorCommands: readonly CommandSpec[] = [
     summary: "End somebody's access at once",
     about: "Every member refuses all copies of their certificate and closes their connections. The name can be added again.",
     examples: [{ line: "aether operator revoke oncall --reason 'laptop lost'", about: "" }],
-    args: [{ name: "name", about: "a name of `aether operator list`" }],
+    args: [{ name: "name", about: "a name or account of `aether operator list`" }],
     flags: [reason],
     outputs: tableAndJson,
     load: () => import("./revoke.ts"),

@@ -1,3 +1,4 @@
+import type { LoginAnswer } from "@aether/core/login/routes";
 import type { OperatorAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import { readPerson } from "../identity/person.ts";
@@ -6,18 +7,22 @@ import { exit } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";
 import { printable } from "../shell/printable.ts";
 import { renderTable, type Column } from "../shell/table.ts";
-import { readOperators } from "./record.ts";
+import { readLogins, readOperators } from "./record.ts";
 
 type Row = OperatorAnswer & { readonly state: string; readonly current: boolean };
 
 /** `aether operator list`. */
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
-  const { index, operators } = await readOperators(connection, shell.home).finally(() => connection.close());
+  const read = async () => ({ ...(await readOperators(connection, shell.home)), sessions: await readLogins(connection) });
+  const { index, operators, sessions } = await read().finally(() => connection.close());
   const own = await readPerson(connection.context.certificate);
   const rows = operators.map((one): Row => ({ ...one, state: stateOf(one), current: one.name === own?.name }));
-  if (call.output === "json") shell.out(`${JSON.stringify({ index, operators: rows })}\n`);
-  else shell.out(renderTable(columns, rows, call.output === "wide", shell.columns));
+  const logins = sessions.map((one) => ({ ...one, current: one.name === own?.name && one.issue === own.issue }));
+  const table = <R>(of: readonly Column<R>[], items: readonly R[]): string[] =>
+    items.length === 0 ? [] : [renderTable(of, items, call.output === "wide", shell.columns)];
+  if (call.output === "json") shell.out(`${JSON.stringify({ index, operators: rows, logins })}\n`);
+  else shell.out([...table(columns, rows), ...table(loginColumns, logins)].join("\n"));
   return exit.done;
 };
 
@@ -36,4 +41,15 @@ const columns: readonly Column<Row>[] = [
   { title: "ADDED BY", cell: ({ addedBy }) => addedBy ?? "(bootstrap)", spare: 2 },
   { title: "REVOKED BY", cell: ({ revoked }) => revoked?.by ?? "-", wide: true },
   { title: "REASON", cell: ({ revoked }) => printable(revoked?.reason ?? ""), wide: true },
+];
+
+const loginColumns: readonly Column<LoginAnswer & { readonly current: boolean }>[] = [
+  { title: "", cell: ({ current }) => (current ? "*" : "") },
+  { title: "LOGGED IN", cell: ({ name }) => name, long: "wrap" },
+  { title: "ROLE", cell: ({ role }) => role },
+  { title: "UNTIL", cell: ({ until }) => momentText(until) },
+  { title: "ACCOUNT", cell: ({ account }) => printable(account), long: "wrap" },
+  { title: "GROUP", cell: ({ group }) => printable(group), wide: true },
+  { title: "SINCE", cell: ({ since }) => momentText(since), wide: true },
+  { title: "FROM", cell: ({ from }) => from, wide: true },
 ];

@@ -1,5 +1,7 @@
 /** The cluster's record of people. Bootstrap signs before there is a log, so its certificates get there with the first change. */
 import { apiPaths } from "@aether/core/api/client-paths";
+import type { LoginAnswer } from "@aether/core/login/routes";
+import { loginIdOf } from "@aether/core/operator/person";
 import type { OperatorAnswer, OperatorsAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { bootstrapPeople, recordCertificates } from "../context/renewal.ts";
@@ -14,6 +16,16 @@ export async function readOperators(connection: Connection, home: string): Promi
     all.set(name, { name, role, issue, until, renews: true, addedBy: all.get(name)?.addedBy ?? null, revoked: null });
   return { index, operators: [...all.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
 }
+
+/** Who is logged in. Members of earlier releases know no logins. */
+export const readLogins = ({ api }: Connection): Promise<readonly LoginAnswer[]> =>
+  api.call<{ logins: readonly LoginAnswer[] }>("GET", apiPaths.logins.list).then(
+    ({ logins }) => logins,
+    (error: unknown) => {
+      if (error instanceof Failure && error.reason === "not_found") return [];
+      throw error;
+    },
+  );
 
 /** Brings the record up to date, then makes the change. */
 export async function changeOperators<A>(connection: Connection, home: string, change: () => Promise<A>): Promise<A> {
@@ -46,6 +58,7 @@ async function unrecorded(
   operators: readonly OperatorAnswer[],
 ): Promise<readonly Person[]> {
   const own = await readPerson(context.certificate);
+  if (loginIdOf(own?.name ?? "") !== undefined) return [];
   return [...(own === null ? [] : [own]), ...(await bootstrapPeople(context, home))].filter(({ name, issue, until }) => {
     const row = operators.find((one) => one.name === name);
     return row === undefined || (row.issue === issue && row.renews && row.revoked === null && until > row.until + sameWithinMs);

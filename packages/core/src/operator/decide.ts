@@ -4,16 +4,20 @@ import { tenantOf } from "../kernel/tenancy.ts";
 import type { World } from "../kernel/world.ts";
 import * as commands from "./commands.ts";
 import { CertificateRecorded, OperatorAdded, OperatorRevoked } from "./events.ts";
-import { addLine, dayMs, personDays } from "./person.ts";
+import { addLine, dayMs, loginIdOf, personDays } from "./person.ts";
 import { operators } from "./state.ts";
-import { accessRefusal, operatorOf } from "./view.ts";
+import { accessRefusal, allOperators, operatorOf } from "./view.ts";
 
 /** Revoked names count: their rows are what refuses them. */
 export const operatorsMax = 2_000;
 
 /** Answers with the `issue` that the certificate is to carry. */
 export function decideAdd(world: World, { id, role, days }: typeof commands.AddOperator.Type, context: DecideContext): Decision {
-  const refused = actorRefusal(world, context) ?? tenantRefusal(world, id) ?? limitRefusal(world, id);
+  const refused =
+    actorRefusal(world, context) ??
+    loginActorRefusal(context, "issue access files") ??
+    tenantRefusal(world, id) ??
+    limitRefusal(world, id);
   if (refused !== null) return refused;
   if (id === context.actor.name)
     return reject("conflict", `${id} is your own name`, "for another computer of yours: aether context export");
@@ -29,10 +33,12 @@ export function decideAdd(world: World, { id, role, days }: typeof commands.AddO
 export function decideRecord(
   world: World,
   { id, role, issue, until }: typeof commands.RecordCertificate.Type,
-  { at }: DecideContext,
+  context: DecideContext,
 ): Decision {
+  const forbidden = loginActorRefusal(context, "record certificates");
+  if (forbidden !== null) return forbidden;
   const row = operatorOf(world, id);
-  const refused = accessRefusal(id, issue, row, at) ?? tenantRefusal(world, id);
+  const refused = accessRefusal(id, issue, row, context.at) ?? tenantRefusal(world, id);
   if (refused !== null) return { ...refused, reason: "conflict" };
   if (issue !== (row?.issue ?? 0) || role !== (row?.role ?? role))
     return reject("conflict", `no certificate number ${issue} was issued to ${role} ${id}`, "see aether operator list");
@@ -53,7 +59,22 @@ export function decideRevoke(
     return reject("conflict", `you are ${id}, and cannot revoke your own access`, "ask another operator to do it");
   const row = operatorOf(world, id);
   if (row === undefined) return reject("not_found", `there is no operator ${id}`, "aether operator list shows the names");
+  if (loginIdOf(context.actor.name) !== undefined && isLastOperator(world, id, context.at))
+    return reject("conflict", `${id} is the last operator who needs no login`, `${id} can add another: aether operator add NAME`);
   return actorRefusal(world, context) ?? { events: row.revoked === null ? [OperatorRevoked.of(id, { reason })] : [] };
+}
+
+function isLastOperator(world: World, name: string, at: number): boolean {
+  const left = allOperators(world).filter(
+    ({ id, row }) => row.role === "operator" && row.revoked === null && at < row.until && tenantOf({ name: id }) === undefined,
+  );
+  return left.length === 1 && left[0]?.id === name;
+}
+
+/** For what would let somebody who came by `aether login` keep access after it. */
+export function loginActorRefusal({ actor }: DecideContext, act: string): Rejection | null {
+  if (loginIdOf(actor.name) === undefined) return null;
+  return reject("forbidden", `${actor.name} came by aether login, and may not ${act}`, "ask an operator who has an access file");
 }
 
 /** Members refuse a person once they have applied the revocation; the leader decides ahead of that. */

@@ -12,3 +12,25 @@ export const addLine = (name: string, role: PersonRole): string =>
 export const personDays = 365;
 export const daysMax = 3650;
 export const dayMs = 86_400_000;
+
+/** NAME+ID or NAME+ID@TENANT. No other name has a `+`. */
+const loginPattern = /^(?=.{1,64}$)[a-z0-9][a-z0-9._-]*\+([0-9a-f]{10})(?:@[a-z][a-z0-9-]*)?$/;
+
+/** The id in the name of somebody who came by `aether login`; undefined for all others. */
+export const loginIdOf = (name: string): string | undefined => loginPattern.exec(name)?.[1];
+
+/** The name in the certificate of a login. Only `id` tells accounts apart; the part before it is for readers. */
+export function loginName(account: string, id: string, tenant?: string): string {
+  const suffix = tenant === undefined ? `+${id}` : `+${id}@${tenant}`;
+  return `${nearestName(account.replace(/@[^@]*$/, ""), 64 - suffix.length) || "user"}${suffix}`;
+}
+
+/** What is left of a text in the letters that names may have; "" when nothing is. */
+export const nearestName = (text: string, charsMax = 64): string =>
+  text
+    .normalize("NFKD")
+    .replace(/\p{M}/gu, "")
+    .toLowerCase()
+    .replace(/[^a-z0-9._-]+/g, "-")
+    .slice(0, charsMax)
+    .replace(/^[._-]+|[._-]+$/g, "");

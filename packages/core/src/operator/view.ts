@@ -5,7 +5,9 @@ import type { Stored, World } from "../kernel/world.ts";
 import { addLine } from "./person.ts";
 import { operators, type OperatorRow } from "./state.ts";
 
-const recoveredAt = (world: World): number => Math.max(0, ...(theCluster(world)?.row.recoveries ?? []).map(({ upTo }) => upTo));
+/** The last index before the newest recovery. */
+export const recoveredAt = (world: World): number =>
+  Math.max(0, ...(theCluster(world)?.row.recoveries ?? []).map(({ upTo }) => upTo));
 
 export function operatorOf(world: World, name: string): OperatorRow | undefined {
   const stored = world.get(operators, name);

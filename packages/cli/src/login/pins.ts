@@ -1,0 +1,12 @@
+import { X509Certificate } from "node:crypto";
+import { pinOf } from "@aether/node/agent/keys";
+
+/** The certificates in a PEM text. Throws when one of them is damaged. */
+export const certificatesOf = (pem: string): readonly X509Certificate[] =>
+  (pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).map((block) => new X509Certificate(block));
+
+/** One for each CA, as in agents' tokens. There are two while the CA is being replaced. */
+export const pinsOf = (pem: string): readonly string[] =>
+  certificatesOf(pem)
+    .filter(({ ca }) => ca)
+    .map(pinOf);

@@ -1,0 +1,48 @@
+/** What `aether login` and a member say to each other on the port for agents (docs/internals/login.md). No imports at run time. */
+import type { PersonRole } from "../operator/person.ts";
+
+export const loginPath = "/v1/login";
+/** The redirect URI that is registered at the provider, apart from the port (RFC 8252, 7.3). */
+export const redirectUri = (port: number): string => `http://127.0.0.1:${port}/callback`;
+
+export const lifetimeMsMin = 5_000;
+export const lifetimeMsMax = 12 * 3_600_000;
+
+/** Proves the login to the provider: an authorization code with its PKCE verifier, or a device code. */
+export type Proof = { readonly code: string; readonly verifier: string; readonly port: number } | { readonly deviceCode: string };
+
+/** Narrows the choice among a person's grants. */
+export interface Wish {
+  readonly role?: PersonRole | undefined;
+  readonly tenant?: string | undefined;
+}
+
+/** By the last part of the path. `publicKey` is a P-256 key in PEM; `challenge` is PKCE's, by S256. */
+export interface LoginSteps {
+  readonly browser: {
+    readonly request: { readonly publicKey: string; readonly port: number; readonly challenge: string; readonly state: string };
+    readonly answer: { readonly url: string; readonly issuer: string };
+  };
+  readonly device: {
+    readonly request: Record<string, never>;
+    readonly answer: {
+      readonly url: string;
+      readonly userCode: string;
+      readonly deviceCode: string;
+      readonly expiresInMs: number;
+      readonly intervalMs: number;
+    };
+  };
+  readonly certificate: {
+    readonly request: Wish & { readonly publicKey: string; readonly proof: Proof };
+    readonly answer: Issued | { readonly pending: true; readonly slowDown: boolean };
+  };
+}
+
+/** `certificate` and `ca` are PEM; `ca` may hold two certificates. */
+export interface Issued {
+  readonly cluster: string;
+  readonly account: string;
+  readonly certificate: string;
+  readonly ca: string;
+}

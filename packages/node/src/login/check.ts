@@ -1,0 +1,76 @@
+/** `aether oidc check`: all that can be found out about a provider without a person logging in. */
+import { redirectUri } from "@aether/core/login/protocol";
+import type { OidcProvider } from "@aether/core/login/provider";
+import type { Finding } from "@aether/core/login/routes";
+import { beginDeviceFlow } from "./flows.ts";
+import { algorithms } from "./id-token.ts";
+import { discover, errorOf, LoginRefused, post, quote, read, type Discovery } from "./provider-client.ts";
+
+type Outcome = Omit<Finding, "check">;
+const ok = (message: string): Outcome => ({ result: "ok", message, hint: "" });
+const failed = (message: string, hint: string): Outcome => ({ result: "failed", message, hint });
+const warning = (message: string, hint: string): Outcome => ({ result: "warning", message, hint });
+
+export async function checkProvider(provider: OidcProvider): Promise<readonly Finding[]> {
+  const discovery = await discover(provider).catch(failureOf);
+  if ("result" in discovery) return [{ check: "discovery", ...discovery }];
+  const findings = Object.entries(checks).map(async ([check, run]) => ({
+    check,
+    ...(await run(provider, discovery).catch(failureOf)),
+  }));
+  return [{ check: "discovery", ...ok(provider.issuer) }, ...(await Promise.all(findings))];
+}
+
+function failureOf(error: unknown): Outcome {
+  if (!(error instanceof LoginRefused)) throw error;
+  return failed(error.message, error.rejection.hint.includes("oidc check") ? "check the issuer" : error.rejection.hint);
+}
+
+/** Those of `wanted` that the provider's list lacks. A provider need not publish its lists. */
+function unlisted({ document }: Discovery, list: string, wanted: readonly string[]): readonly string[] {
+  const listed = document[list];
+  return Array.isArray(listed) ? wanted.filter((one) => !listed.includes(one)) : [];
+}
+
+const checks: Readonly<Record<string, (provider: OidcProvider, discovery: Discovery) => Promise<Outcome>>> = {
+  keys: async (provider, discovery) => {
+    const { keys } = await read(provider, discovery.keys);
+    const canSign = unlisted(discovery, "id_token_signing_alg_values_supported", algorithms).length < algorithms.length;
+    if (canSign && Array.isArray(keys) && keys.length > 0) return ok(`${keys.length} published`);
+    return failed("the provider signs with no public key", "make it sign ID tokens with RS256 or ES256");
+  },
+  client: async (provider, discovery) => {
+    if (unlisted(discovery, "code_challenge_methods_supported", ["S256"]).length > 0)
+      return failed("the provider has no PKCE with S256", "switch it on");
+    // A provider judges the client first, and only then the code.
+    const form = {
+      grant_type: "authorization_code",
+      code: "check",
+      code_verifier: "a".repeat(43),
+      redirect_uri: redirectUri(1024),
+    };
+    const reply = await post(provider, discovery.token, form);
+    const { error } = reply.body;
+    if (error === "invalid_grant") return ok("known, and needs no secret");
+    const judge = reply.status === 401 || error === "invalid_client" || error === "unauthorized_client" ? failed : warning;
+    const hint = "register it as a public (native) client with the redirect URI http://127.0.0.1/callback";
+    return judge(`the provider answered ${provider.clientId} with ${errorOf(reply)}`, hint);
+  },
+  claims: async (provider, discovery) => {
+    const claims = [provider.nameClaim, provider.groupsClaim].filter((claim) => !claim.includes("."));
+    const unknown = [
+      ...unlisted(discovery, "scopes_supported", provider.scopes).map((scope) => `the scope ${quote(scope)}`),
+      ...unlisted(discovery, "claims_supported", claims).map((claim) => `the claim ${quote(claim)}`),
+    ];
+    if (unknown.length === 0) return ok(`${provider.nameClaim}, ${provider.groupsClaim}`);
+    return warning(
+      `the provider does not list ${unknown.join(", ")}`,
+      "if a login fails, check --scope, --name-claim and --groups-claim",
+    );
+  },
+  device: (provider, discovery) =>
+    beginDeviceFlow(provider, discovery).then(
+      () => ok("works without a browser"),
+      (error: unknown) => warning(failureOf(error).message, "people need a browser on the computer that they log in from"),
+    ),
+};

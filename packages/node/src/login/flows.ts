@@ -1,0 +1,102 @@
+/** The authorization code flow with PKCE (RFC 7636) and the device flow (RFC 8628), as far as a member takes part. It keeps no state. */
+import { hash, type KeyObject } from "node:crypto";
+import { redirectUri, type LoginSteps, type Proof } from "@aether/core/login/protocol";
+import { isSecureUrl, type OidcProvider } from "@aether/core/login/provider";
+import { accountOf, claimOf, groupsOf, verifyIdToken } from "./id-token.ts";
+import { errorOf, LoginRefused, post, read, scopeOf, type Discovery, type JsonObject } from "./provider-client.ts";
+
+export interface Authenticated {
+  readonly subject: string;
+  readonly account: string;
+  readonly groups: readonly string[];
+}
+
+/** Ties the ID token to the key that the certificate is for. */
+const nonceOf = (key: KeyObject): string => hash("sha256", key.export({ type: "spki", format: "der" }), "base64url");
+
+export function authorizationUrl(
+  provider: OidcProvider,
+  discovery: Discovery,
+  key: KeyObject,
+  { port, challenge, state }: Omit<LoginSteps["browser"]["request"], "publicKey">,
+): string {
+  const url = new URL(discovery.authorization);
+  const query = {
+    response_type: "code",
+    client_id: provider.clientId,
+    redirect_uri: redirectUri(port),
+    scope: scopeOf(provider),
+    state,
+    nonce: nonceOf(key),
+    code_challenge: challenge,
+    code_challenge_method: "S256",
+  };
+  for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
+  return url.href;
+}
+
+export async function beginDeviceFlow(provider: OidcProvider, { device }: Discovery): Promise<LoginSteps["device"]["answer"]> {
+  const hint = "use aether login --browser; through ssh, with --port N and ssh -L N:127.0.0.1:N";
+  if (device === undefined) throw new LoginRefused("conflict", "the provider has no device flow", hint);
+  const reply = await post(provider, device, { scope: scopeOf(provider) });
+  const { device_code: deviceCode, user_code: userCode, expires_in: expiresIn, interval } = reply.body;
+  const url = reply.body["verification_uri_complete"] ?? reply.body["verification_uri"];
+  if (typeof deviceCode !== "string" || typeof userCode !== "string" || typeof url !== "string" || !isSecureUrl(url))
+    throw new LoginRefused("conflict", `the provider refused the device flow: ${errorOf(reply)}`, hint);
+  return { url, userCode, deviceCode, expiresInMs: msOf(expiresIn, 600), intervalMs: msOf(interval, 5) };
+}
+
+const msOf = (seconds: unknown, otherwise: number): number => 1_000 * Math.min(1_800, Math.max(1, Number(seconds) || otherwise));
+
+/** Redeems the proof at the provider. No ID token is ever taken from the person, so one that was issued elsewhere is of no use here. */
+export async function authenticate(
+  provider: OidcProvider,
+  discovery: Discovery,
+  key: KeyObject,
+  proof: Proof,
+): Promise<Authenticated | { readonly pending: true; readonly slowDown: boolean }> {
+  const form =
+    "code" in proof
+      ? {
+          grant_type: "authorization_code",
+          code: proof.code,
+          code_verifier: proof.verifier,
+          redirect_uri: redirectUri(proof.port),
+        }
+      : { grant_type: "urn:ietf:params:oauth:grant-type:device_code", device_code: proof.deviceCode };
+  const reply = await post(provider, discovery.token, form);
+  const { error, id_token: token, access_token: accessToken } = reply.body;
+  if (error === "authorization_pending" || error === "slow_down") return { pending: true, slowDown: error === "slow_down" };
+  if (reply.status !== 200) {
+    const reason = reply.status >= 500 || reply.status === 429 ? "not_ready" : "unauthenticated";
+    throw new LoginRefused(reason, `the provider refused the login: ${errorOf(reply)}`, "run aether login again");
+  }
+  if (typeof token !== "string") throw new LoginRefused("unauthenticated", "the provider sent no ID token");
+  // Read for each login, so a new key counts at once and a withdrawn one no longer.
+  const keys = await read(provider, discovery.keys);
+  const claims = await verifyIdToken(provider, keys, token, "code" in proof ? nonceOf(key) : null);
+  const has = (name: string): boolean => claimOf(claims, name) !== undefined;
+  const hasName = has(provider.nameClaim) && (provider.nameClaim !== "email" || has("email_verified"));
+  const hasGroups = has(provider.groupsClaim);
+  const more = hasName && hasGroups ? {} : await userinfo(provider, discovery, accessToken, claims.sub);
+  // An address and its `email_verified` must come from the same source.
+  const named = hasName || claimOf(more, provider.nameClaim) === undefined ? claims : more;
+  return {
+    subject: claims.sub,
+    account: accountOf(named, provider.nameClaim),
+    groups: groupsOf({ ...more, ...claims }, provider.groupsClaim),
+  };
+}
+
+/** Providers may keep the claims of scopes out of the ID token (OpenID Connect Core, 5.4). */
+async function userinfo(
+  provider: OidcProvider,
+  discovery: Discovery,
+  accessToken: unknown,
+  subject: string,
+): Promise<JsonObject> {
+  if (discovery.userinfo === undefined || typeof accessToken !== "string") return {};
+  const claims = await read(provider, discovery.userinfo, { authorization: `Bearer ${accessToken}` });
+  if (claims["sub"] === subject) return claims;
+  throw new LoginRefused("unauthenticated", "the provider's UserInfo is about another person than its ID token");
+}

@@ -1,0 +1,22 @@
+/** Handlers of the API's routes for the provider and for logging out. */
+import { reject } from "@aether/core/kernel/command";
+import { EndLogins } from "@aether/core/login/commands";
+import { loginRoutes, oidcRoutes } from "@aether/core/login/routes";
+import { loginIdOf } from "@aether/core/operator/person";
+import { submitCommand, type OperationDeps } from "../gateway/operations.ts";
+import { identityOf } from "../identity/guard.ts";
+import { handle, type Handler } from "../server/handler.ts";
+import { checkProvider } from "./check.ts";
+
+export const loginHandlers: readonly Handler<OperationDeps>[] = [
+  handle(oidcRoutes.routes.check, async ({ node }, { payload }) => ({ node, findings: await checkProvider(payload) })),
+  handle(loginRoutes.routes.logout, async (d, { req }) => {
+    const { name, issue = 0 } = identityOf(req.socket);
+    const id = loginIdOf(name);
+    if (id === undefined)
+      return reject("conflict", `${name} has an access file, not a login`, "see: aether context remove --help");
+    // Viewers may issue no command.
+    const asked = { caller: { name: d.node, role: "member" }, requestKey: null, ifMatch: null } as const;
+    return submitCommand(d, asked, EndLogins.unparsed(id, { issue, reason: "logout" }));
+  }),
+];

@@ -1,0 +1,127 @@
+/** A member's requests to the OpenID Connect provider. It is a public client: it has no secret (RFC 8252, 8.4). */
+import { request as requestHttp, type IncomingMessage } from "node:http";
+import { request as requestHttps } from "node:https";
+import { reject, type Reason, type Rejection } from "@aether/core/kernel/command";
+import { isSecureUrl, type OidcProvider } from "@aether/core/login/provider";
+import { trustSystemAuthorities } from "../identity/system-authorities.ts";
+
+export type JsonObject = Readonly<Record<string, unknown>>;
+
+/** Ends a login or a check with what the person is told. */
+export class LoginRefused extends Error {
+  override readonly name = "LoginRefused";
+  readonly rejection: Rejection;
+  constructor(reason: Reason, message: string, hint = "tell an operator: aether oidc check") {
+    super(message);
+    this.rejection = reject(reason, message, hint);
+  }
+}
+
+/** The provider's metadata (OpenID Connect Discovery, 3), with the endpoints checked. */
+export interface Discovery {
+  readonly authorization: string;
+  readonly token: string;
+  readonly keys: string;
+  readonly userinfo: string | undefined;
+  readonly device: string | undefined;
+  readonly document: JsonObject;
+}
+
+export interface Reply {
+  readonly status: number;
+  readonly body: JsonObject;
+}
+
+type Trust = Pick<OidcProvider, "ca">;
+
+const replyMs = 5_000;
+const replyBytesMax = 1024 * 1024;
+
+export async function discover(provider: Trust & Pick<OidcProvider, "issuer">): Promise<Discovery> {
+  const document = await read(provider, `${provider.issuer.replace(/\/$/, "")}/.well-known/openid-configuration`);
+  if (document["issuer"] !== provider.issuer) {
+    const message = `the provider calls itself ${quote(document["issuer"])}, not ${quote(provider.issuer)}`;
+    throw new LoginRefused("not_ready", message, "the issuer must be the same letter for letter, a final / included");
+  }
+  const endpoint = (name: string): string => {
+    const url = document[name];
+    if (typeof url === "string" && isSecureUrl(url)) return url;
+    throw new LoginRefused("not_ready", `the provider's ${name} is ${quote(url)}, which is no https:// URL`, "");
+  };
+  const optional = (name: string): string | undefined => ((document[name] ?? null) === null ? undefined : endpoint(name));
+  return {
+    authorization: endpoint("authorization_endpoint"),
+    token: endpoint("token_endpoint"),
+    keys: endpoint("jwks_uri"),
+    userinfo: optional("userinfo_endpoint"),
+    device: optional("device_authorization_endpoint"),
+    document,
+  };
+}
+
+export async function read(trust: Trust, url: string, headers: Record<string, string> = {}): Promise<JsonObject> {
+  const { status, body } = await send(trust, url, headers);
+  if (status === 200) return body;
+  throw new LoginRefused("not_ready", `${url} answered with status ${status}`);
+}
+
+export const post = (provider: OidcProvider, url: string, form: Record<string, string>): Promise<Reply> =>
+  send(
+    provider,
+    url,
+    { "content-type": "application/x-www-form-urlencoded" },
+    new URLSearchParams({ client_id: provider.clientId, ...form }).toString(),
+  );
+
+export const scopeOf = ({ scopes }: OidcProvider): string => [...new Set(["openid", ...scopes])].join(" ");
+
+/** An error answer (RFC 6749, 5.2) in words. */
+export const errorOf = ({ status, body }: Reply): string =>
+  [body["error"] ?? `status ${status}`, body["error_description"] ?? []].flat().map(quote).join(": ");
+
+export const quote = (value: unknown): string => (JSON.stringify(value) ?? "missing").slice(0, 300);
+
+/** Redirects are not followed: they could lead to plain HTTP. */
+async function send({ ca }: Trust, url: string, headers: Record<string, string>, form?: string): Promise<Reply> {
+  if (ca === undefined) trustSystemAuthorities();
+  const signal = AbortSignal.timeout(replyMs);
+  const options = { method: form === undefined ? "GET" : "POST", headers: { accept: "application/json", ...headers } };
+  const request = new URL(url).protocol === "https:" ? requestHttps : requestHttp;
+  const chunks: Buffer[] = [];
+  let status: number;
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, fail) => {
+      request(url, { ...options, ...(ca === undefined ? {} : { ca }), agent: false, signal }, resolve)
+        .on("error", fail)
+        .end(form);
+    });
+    status = response.statusCode ?? 0;
+    let bytes = 0;
+    for await (const chunk of response as AsyncIterable<Buffer>) {
+      if ((bytes += chunk.length) > replyBytesMax) throw new Error("the answer is larger than 1 MiB");
+      chunks.push(chunk);
+    }
+  } catch (error) {
+    const { code = "", message } = error as NodeJS.ErrnoException;
+    const why = signal.aborted ? `no answer within ${replyMs / 1_000} s` : message.replace(/;.*/s, "") || code;
+    const hint = /SELF_SIGNED|UNABLE_TO_/.test(code)
+      ? "if the provider has a CA of its own, an operator names it with --ca FILE"
+      : "check the issuer, and that the members reach it";
+    throw new LoginRefused("not_ready", `cannot read ${url}: ${why}`, hint);
+  }
+  const body = objectOf(Buffer.concat(chunks).toString());
+  if (body === null && status === 200) throw new LoginRefused("not_ready", `the answer of ${url} is no JSON object`);
+  return { status, body: body ?? {} };
+}
+
+export function objectOf(text: string): JsonObject | null {
+  try {
+    const value: unknown = JSON.parse(text);
+    return isObject(value) ? value : null;
+  } catch {
+    return null;
+  }
+}
+
+export const isObject = (value: unknown): value is JsonObject =>
+  typeof value === "object" && value !== null && !Array.isArray(value);
