@@ -12,6 +12,7 @@ import { contextCommands } from "./context/commands.ts";
 import { fenceCommands } from "./fence/commands.ts";
 import { hostCommands } from "./hosts/commands.ts";
 import { logCommands } from "./log/commands.ts";
+import { loginCommands } from "./login/commands.ts";
 import { nodeCommands } from "./node/commands.ts";
 import { operatorCommands } from "./operator/commands.ts";
 import { rebalanceCommand } from "./rebalance/commands.ts";
@@ -32,6 +33,7 @@ export const groups: readonly Group[] = [
   { path: ["tenant"], summary: "Who shares the cluster, and how much each may use" },
   { path: ["context"], summary: "Which cluster the commands talk to" },
   { path: ["operator"], summary: "The people who may use a cluster" },
+  { path: ["oidc"], summary: "The provider at which people log in" },
   { path: ["node"], summary: "Members and agents, and their duty" },
   { path: ["fence"], summary: "Prove that a dead node's work has ended" },
   { path: ["chassis"], summary: "Blade enclosures: power and VLANs by slot" },
@@ -106,6 +108,7 @@ export const commands: readonly CommandSpec[] = [
   ...cloudCommands,
   ...contextCommands,
   ...operatorCommands,
+  ...loginCommands,
   ...nodeCommands,
   ...fenceCommands,
   ...chassisCommands,

@@ -14,6 +14,7 @@ import { instanceCondition } from "./instance-condition/instance-condition.ts";
 import { instance } from "./instance/instance.ts";
 import { makeRegistry, type Registry } from "./kernel/registry.ts";
 import type { Noun } from "./kernel/noun.ts";
+import { login, oidc } from "./login/login.ts";
 import { node } from "./node/node.ts";
 import { operator } from "./operator/operator.ts";
 import { restorationNouns } from "./restoration/restoration.ts";
@@ -61,6 +62,8 @@ const nouns: readonly Noun[] = [
   feed,
   secretNoun(secretGrants),
   secretStore,
+  oidc,
+  login,
   entrance,
   routing,
 ];

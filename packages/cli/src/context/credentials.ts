@@ -1,9 +1,10 @@
 /** The files of a context, read and judged: a member that refuses a certificate hangs up without saying why. */
-import { addLine } from "@aether/core/operator/person";
+import { addLine, loginIdOf } from "@aether/core/operator/person";
 import { createPrivateKey, type X509Certificate } from "node:crypto";
+import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { isValidAt, validityOf } from "@aether/node/identity/validity";
-import { certificateOf, personOf, type Person } from "../identity/person.ts";
+import { certificateOf, personOf, readPerson, type Person } from "../identity/person.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";
 import type { Context } from "./contexts.ts";
@@ -20,6 +21,8 @@ export async function readCredentials(context: Context): Promise<Credentials> {
     const hint = "import the access file again, or where the cluster was made: aether cluster bootstrap --config FILE";
     return new Failure(exit.failed, `context ${context.name}: ${path} is not ${what}`, hint);
   };
+  if (!existsSync(context.key) && loginIdOf((await readPerson(context.certificate))?.name ?? "") !== undefined)
+    throw new NoAccess(`you are logged out of ${context.name}`, "run aether login");
   const [ca, certificate, key] = [await read(context.ca), await read(context.certificate), await read(context.key)];
   const [root, own, person] = [certificateOf(ca), certificateOf(certificate), personOf(certificate)];
   if (root === null || own === null) throw damaged(root === null ? context.ca : context.certificate, "a certificate");
@@ -46,9 +49,11 @@ export function checkDates(person: Person, ca: X509Certificate, now: number): vo
 }
 
 const cureFor = ({ name, role, issue }: Person): string =>
-  issue === 0
-    ? "issue it anew where the cluster was made, with the cluster secret at hand: aether cluster bootstrap --config FILE"
-    : `ask an operator for a new access file (${addLine(name, role)}), then: aether context import FILE`;
+  loginIdOf(name) !== undefined
+    ? "run aether login"
+    : issue === 0
+      ? "issue it anew where the cluster was made, with the cluster secret at hand: aether cluster bootstrap --config FILE"
+      : `ask an operator for a new access file (${addLine(name, role)}), then: aether context import FILE`;
 
 export function isKeyOf(certificate: X509Certificate, key: string): boolean {
   try {

@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { errnoOf, writeDurably } from "@aether/cloud/local/durable-file";
 import { apiPaths } from "@aether/core/api/client-paths";
+import { loginIdOf } from "@aether/core/operator/person";
 import { isValidAt, validityOf } from "@aether/node/identity/validity";
 import { personOf, readPerson, type Person } from "../identity/person.ts";
 import { Failure } from "../shell/failure.ts";
@@ -80,7 +81,7 @@ async function askMember(context: Context, shell: Here): Promise<void> {
   // A context written by hand may name one file for all three; replacing it would lose the key.
   if (context.certificate === context.key || context.certificate === context.ca) return;
   const own = await readPerson(context.certificate);
-  if (own === null || validityOf(own.certificate, Date.now()) !== "due") return;
+  if (own === null || loginIdOf(own.name) !== undefined || validityOf(own.certificate, Date.now()) !== "due") return;
   await withApi(context, async (api) => {
     const options = { idempotencyKey: randomUUID(), timeoutMs: askMs };
     const { certificate } = await api.call<CertificateAnswer>("POST", apiPaths.operators.renew, options);

@@ -1,6 +1,6 @@
 /** Who a person is: by their account on this computer, and by their certificate. */
 import { tenantOf } from "@aether/core/kernel/tenancy";
-import { isPersonRole, type PersonRole } from "@aether/core/operator/person";
+import { isPersonRole, nearestName, type PersonRole } from "@aether/core/operator/person";
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { userInfo } from "node:os";
@@ -68,15 +68,6 @@ export function checkedQualifiedName(name: string): string {
     "see: aether operator add --help",
   );
 }
-
-const nearestName = (text: string): string =>
-  text
-    .normalize("NFKD")
-    .replace(/\p{M}/gu, "")
-    .toLowerCase()
-    .replace(/[^a-z0-9._-]+/g, "-")
-    .slice(0, 64)
-    .replace(/^[._-]+|[._-]+$/g, "");
 
 /** In a container the user id may have no name. */
 function loginName(): string {

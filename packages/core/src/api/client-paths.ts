@@ -187,6 +187,17 @@ export const apiPaths = {
     remove: (name: string) => `/v1/secret-stores/${encode(name)}`,
     check: (name: string) => `/v1/secret-stores/${encode(name)}/check`,
   },
+  oidc: {
+    get: "/v1/oidc",
+    set: "/v1/oidc",
+    remove: "/v1/oidc",
+    check: "/v1/oidc/check",
+  },
+  logins: {
+    list: "/v1/logins",
+    revoke: (id: string) => `/v1/logins/${encode(id)}/revoke`,
+    logout: "/v1/logout",
+  },
   rebalance: {
     plan: "/v1/rebalance",
   },

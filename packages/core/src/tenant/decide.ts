@@ -4,6 +4,7 @@ import { isSameJson } from "../kernel/canonical-json.ts";
 import { reject } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import { tenantOf } from "../kernel/tenancy.ts";
+import { providerOf } from "../login/provider.ts";
 import { OperatorRevoked } from "../operator/events.ts";
 import { peopleOf } from "../operator/view.ts";
 import { SecretForgotten } from "../secret/events.ts";
@@ -27,6 +28,8 @@ export const tenantRules = [
         `tenant ${id} has workloads`,
         `purge them first; see: aether workload list --removed --tenant ${id}`,
       );
+    if (providerOf(world)?.grants.some(({ tenant }) => tenant === id) === true)
+      return reject("conflict", `people can log in to tenant ${id}`, "remove its grants first; see: aether oidc show");
     // Nothing is left for a later tenant of this name to inherit.
     const events: DomainEvent[] = peopleOf(world, id).map((name) =>
       OperatorRevoked.of(name, { reason: "the tenant was removed" }),

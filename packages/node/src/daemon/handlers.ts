@@ -1,5 +1,6 @@
 /** The daemon's handlers, each with the parts that it gets. Routes that declare `read`, `list` or `command` need no line here. */
 import { allRoutes } from "@aether/core/api/routes";
+import { loginHandlers } from "../login/handlers.ts";
 import { gatherStatuses } from "../member/peer-status.ts";
 import { memberMetrics } from "../metrics/member-metrics.ts";
 import { accessHandlers } from "../server/access-handlers.ts";
@@ -31,6 +32,7 @@ export const daemonHandlers = (): Handler<Aetherd>[] => [
   ...whileRunning(declaredHandlers(allRoutes), (s) => s.operations),
   ...whileRunning(logHandlers(), (s) => s.operations),
   ...whileRunning(backupHandlers(), (s) => s.operations),
+  ...whileRunning(loginHandlers, (s) => s.operations),
   ...whileRunning(artifactHandlers, (s) => s.artifacts),
   ...whileRunning(operatorHandlers, (s, d) => ({ ...s.operations, authority: () => d.tls.authority() })),
   ...whileRunning([...agentHandlers, ...auctionHandlers], (s) => ({ ...s.operations, agents: s.agents })),

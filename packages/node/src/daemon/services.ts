@@ -28,6 +28,7 @@ import { makeGateway, type Gateway } from "../gateway/gateway.ts";
 import { makeLeaderLink } from "../gateway/leader-link.ts";
 import type { StreamDeps } from "../gateway/stream-session.ts";
 import { endpointController } from "../names/endpoint-controller.ts";
+import { LoginService } from "../login/service.ts";
 import { AgentService } from "../sessions/service.ts";
 import { relayCopy } from "../replication/relay.ts";
 import { StreamService } from "../streams/service.ts";
@@ -265,6 +266,8 @@ function agentsOf(
   secrets: MemberSecrets,
 ): AgentService {
   const { cluster, node, listen } = d.configuration;
+  const onRefused = (what: string, identity: string, address: string): void => d.refusals.note(what, identity, address);
+  const logins = new LoginService({ cluster, node: node.name, registry, store, gateway, tls: d.tls, onRefused });
   return new AgentService({
     clusterId: cluster.id,
     node: node.name,
@@ -272,6 +275,7 @@ function agentsOf(
     listen,
     serveArtifact: artifactsForAgents(artifacts, cluster.id),
     serveSecrets: secretsForAgents({ secrets, store, gateway, clusterId: cluster.id, clock: d.clock.now }),
+    serveLogin: (request, response) => logins.serve(request, response),
     registry,
     store,
     gateway,
@@ -280,7 +284,7 @@ function agentsOf(
     clock: d.clock,
     log: d.log,
     addressOf: (id) => d.dialAddressOf(store, id),
-    onRefused: (what, identity, address) => d.refusals.note(what, identity, address),
+    onRefused,
   });
 }
 

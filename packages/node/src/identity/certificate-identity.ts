@@ -5,7 +5,7 @@
 import type { X509Certificate } from "node:crypto";
 import { roles, type Role } from "@aether/core/kernel/event";
 import { qualifiedPersonName } from "@aether/core/kernel/grammar";
-import { isPersonRole } from "@aether/core/operator/person";
+import { isPersonRole, loginIdOf } from "@aether/core/operator/person";
 
 /** A believed identity. `fingerprint` is the certificate's SHA-256, 64 hex digits in lower case. */
 export interface PeerIdentity {
@@ -45,9 +45,9 @@ const uriPattern = /^aether:\/\/([^/]+)\/([^/]+)\/([^/]+)$/;
 export const isClusterId = (text: string): boolean => clusterIdPattern.test(text);
 /** 1 to 64 letters, digits, `.`, `_` and `-`, beginning and ending with a letter or digit. */
 export const isPrincipalName = (text: string): boolean => namePattern.test(text);
-/** A person may also be NAME@TENANT. Releases that know no tenants refuse that as malformed. */
+/** A person may also be NAME@TENANT, or have the name of a login. Releases that know neither refuse that as malformed. */
 export const isNameOf = (role: string, name: string): boolean =>
-  isPrincipalName(name) || (isPersonRole(role) && qualifiedPersonName.pattern.test(name));
+  isPrincipalName(name) || (isPersonRole(role) && (qualifiedPersonName.pattern.test(name) || loginIdOf(name) !== undefined));
 export const identityUri = (clusterId: string, role: Role, name: string): string => `aether://${clusterId}/${role}/${name}`;
 /** Stands beside the identity; versions that do not know it read past it. */
 export const issueUri = (issue: number): string => `urn:aether:issue:${issue}`;

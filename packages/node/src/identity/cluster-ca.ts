@@ -28,6 +28,8 @@ export interface IssueRequest {
   readonly hosts: readonly string[];
   /** Days from now; the certificate is also valid for the hour before now, for machines whose clock is behind. */
   readonly days: number;
+  /** Unix milliseconds: it ends then, in place of after `days`. */
+  readonly until?: number;
   /** {@link PeerIdentity.issue}. */
   readonly issue?: number;
 }
@@ -107,7 +109,7 @@ export async function caOfKey(caKey: string, clusterName: string, certificate: s
       subject: new x509.Name([{ CN: [leaf.commonName] }, { OU: [leaf.unit] }]),
       issuer: subject,
       notBefore: new Date(now - backDateMs),
-      notAfter: new Date(now + leaf.days * 86_400_000),
+      notAfter: new Date(leaf.until ?? now + leaf.days * 86_400_000),
       signingAlgorithm,
       publicKey,
       signingKey: keys.privateKey,
@@ -175,14 +177,15 @@ interface Leaf {
   readonly commonName: string;
   readonly unit: string;
   readonly days: number;
+  readonly until?: number | undefined;
   readonly usages: readonly string[];
   readonly names: readonly JsonGeneralName[];
 }
 
 function principalLeaf(request: IssueRequest): Leaf {
   checkRequest(request);
-  const { name, role, days } = request;
-  return { commonName: name, unit: role, days, usages: [clientAuth, serverAuth], names: alternativeNames(request) };
+  const { name, role, days, until } = request;
+  return { commonName: name, unit: role, days, until, usages: [clientAuth, serverAuth], names: alternativeNames(request) };
 }
 
 function edgeLeaf(domains: readonly string[], days: number): Leaf {

@@ -2,11 +2,15 @@
 import { agents, standingOf } from "@aether/core/agent/state";
 import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { Identity } from "@aether/core/kernel/event";
-import { isPersonRole } from "@aether/core/operator/person";
+import { loginRefusal } from "@aether/core/login/view";
+import { isPersonRole, loginIdOf } from "@aether/core/operator/person";
 import type { OperatorRow } from "@aether/core/operator/state";
 import { accessRefusal, allOperators } from "@aether/core/operator/view";
 import type { EventStore } from "@aether/store/types";
 import type { PeerIdentity } from "./certificate-identity.ts";
+
+/** So that whoever logs out gets the answer before their connection is closed. */
+const logoutMs = 200;
 
 export class Revocations {
   /** Called when open connections are to be judged again. Must not throw. */
@@ -25,6 +29,7 @@ export class Revocations {
     take();
     store.onApplied((changed) => {
       if (changed === null || [...changed].some(concernsAccess)) take();
+      if ([...(changed ?? [])].some((thing) => thing.startsWith("login/"))) setTimeout(() => this.onChange(), logoutMs).unref();
     });
   }
 
@@ -32,11 +37,13 @@ export class Revocations {
     const agent = role === "agent" ? this.#world?.get(agents, name)?.row : undefined;
     if (agent !== undefined && standingOf(agent) !== "active")
       return reject("unauthenticated", `node ${name} was revoked or has left`);
+    if (loginIdOf(name) !== undefined) return loginRefusal(this.#world, name, issue, Date.now());
     return isPersonRole(role) ? accessRefusal(name, issue, this.#rows.get(name), Date.now()) : null;
   }
 
   /** For a command that another member forwards, which names a person and no certificate. */
   refusalOfActor(actor: Identity): Rejection | null {
+    if (loginIdOf(actor.name) !== undefined) return loginRefusal(this.#world, actor.name, undefined, Date.now());
     const row = this.#rows.get(actor.name);
     return row === undefined ? null : this.refusalOf({ ...actor, issue: row.issue });
   }

@@ -1,6 +1,6 @@
 /** Handlers of the routes that issue certificates to people. No certificate leaves before its entry is committed. */
 import { AddOperator, RecordCertificate } from "@aether/core/operator/commands";
-import { personDays, type PersonRole } from "@aether/core/operator/person";
+import { loginIdOf, personDays, type PersonRole } from "@aether/core/operator/person";
 import { createPublicKey, X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { operatorRoutes, type AddOperatorRequest, type CertificateAnswer } from "@aether/core/operator/routes";
@@ -45,6 +45,8 @@ async function add(o: Deps, asked: Asked, { name, publicKey, ...terms }: typeof 
 async function renew(o: Deps, socket: TLSSocket): Issued {
   const old = socket.getPeerX509Certificate();
   if (old === undefined) return reject("unauthenticated", "the connection has closed", "ask again");
+  if (loginIdOf(identityOf(socket).name) !== undefined)
+    return reject("conflict", "the certificate of a login is never renewed", "run aether login");
   if (validityOf(old, Date.now()) !== "due") return { index: o.store.applied, certificate: old.toString() };
   const ca = await signer(o);
   if ("rejected" in ca) return ca;

@@ -21,10 +21,10 @@ describe("role × route", () => {
     expect(today).toEqual(released);
   });
 
-  it("gives a viewer nothing but reads and renewal, an agent nothing but health, and peers' routes to members alone", () => {
+  it("gives a viewer nothing but reads, renewal and logout, an agent nothing but health, and peers' routes to members alone", () => {
     for (const route of allRoutes) {
       const may = `${route.method} ${route.path}: ${route.roles.join(" ")}`;
-      expect(may).not.toMatch(/^(PUT|POST|DELETE) (?!\/v1\/certificate\/renew:).*: .*viewer/);
+      expect(may).not.toMatch(/^(PUT|POST|DELETE) (?!\/v1\/(?:certificate\/renew|logout):).*: .*viewer/);
       expect(may).not.toMatch(/^GET \/v1\/(?!health\/).*: .*agent/);
       expect(may).not.toMatch(/ \/v1\/peer\/.*: .*(operator|viewer|agent)/);
     }
@@ -49,12 +49,12 @@ describe("role × route", () => {
         .join("; ");
     expect(open("viewer")).toBe(
       "operators: renew; access: logs; artifacts: list get copies; workloads: list get volumes; tenants: list get; " +
-        "volumeBackups: list get jobs job; services: list get; log: history auction",
+        "volumeBackups: list get jobs job; services: list get; logins: logout; log: history auction",
     );
     expect(open("operator")).toBe(
       "operators: renew; access: logs exec; artifacts: list get remove copies upload append; " +
         "workloads: list get declare stop start restart recover remove volumes promoteVolume deleteVolume; tenants: list get; " +
-        "volumeBackups: list get request jobs job cancel; services: list get; log: history auction",
+        "volumeBackups: list get request jobs job cancel; services: list get; logins: logout; log: history auction",
     );
   });
 

@@ -8,6 +8,7 @@ import { sessionAlpn, sessionPath } from "@aether/core/agent-protocol/endpoint";
 import { agentFrameBytesMax, memberFrameBytesMax, type Link } from "@aether/core/agent-protocol/frames";
 import { agentArtifactsPath } from "@aether/core/artifact/names";
 import { agentSecretsPath } from "@aether/core/secret/names";
+import { loginPath } from "@aether/core/login/protocol";
 import { systemClock } from "@aether/raft/driver/system-clock";
 import { WebSocketServer, type WebSocket } from "ws";
 import { isRefusal, readIdentity, type RefusalReason } from "../identity/certificate-identity.ts";
@@ -33,6 +34,8 @@ export interface ListenerOptions {
   readonly onFull: () => void;
   readonly serveArtifact?: ServeArtifact;
   readonly serveSecrets?: ServeSecrets | undefined;
+  /** For people without a certificate. It must limit the time of the connection itself. */
+  readonly serveLogin?: ((request: IncomingMessage, response: ServerResponse) => Promise<void>) | undefined;
   readonly onRefused: SessionPorts["onRefused"];
 }
 
@@ -83,10 +86,16 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
   });
   const awaited = new WeakMap<object, (websocket: WebSocket) => void>();
   const known = new WeakMap<object, { readonly certificate: AgentCertificate; readonly timer: NodeJS.Timeout }>();
+  const strangers = new WeakMap<object, NodeJS.Timeout>();
   const http = createHttpServer({ maxHeaderSize: 4_096 }, (request, response) => {
     const agent = request.method === "GET" && request.url?.startsWith(agentArtifactsPath) ? known.get(request.socket) : undefined;
     known.delete(request.socket);
     response.setHeader("connection", "close");
+    if (o.serveLogin !== undefined && request.url?.startsWith(loginPath) === true && strangers.has(request.socket)) {
+      clearTimeout(strangers.get(request.socket));
+      strangers.delete(request.socket);
+      return void o.serveLogin(request, response);
+    }
     if (agent === undefined || o.serveArtifact === undefined)
       return void response.writeHead(426).end("This port is for agents.\n");
     clearTimeout(agent.timer);
@@ -122,6 +131,7 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
       websocket.on("error", () => websocket.terminate()).once("close", () => accepted.onClose());
     });
     if (certificate !== null) known.set(socket, { certificate, timer });
+    else strangers.set(socket, timer);
     http.emit("connection", socket);
   };
 }

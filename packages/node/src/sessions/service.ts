@@ -3,6 +3,7 @@ import { agentPortOf } from "@aether/core/agent-protocol/endpoint";
 import { agentRoutes } from "@aether/core/agent/routes";
 import { generationId, generations } from "@aether/core/generation/state";
 import type { HostPort } from "@aether/core/kernel/address";
+import { oidcProviders, providerId, providerOf } from "@aether/core/login/provider";
 import type { EventStore } from "@aether/store/types";
 import type { ClusterCa } from "../identity/cluster-ca.ts";
 import { clientTls, type TlsMaterial } from "../identity/tls.ts";
@@ -11,7 +12,7 @@ import { readOpenFilesMax } from "../process/usage.ts";
 import { askMembers } from "./ask-members.ts";
 import { keepAuthority } from "./authority.ts";
 import { Hub } from "./hub.ts";
-import { listenForAgents, type ServeArtifact, type ServeSecrets } from "./listener.ts";
+import { listenForAgents, type ListenerOptions, type ServeArtifact, type ServeSecrets } from "./listener.ts";
 import { Liveness } from "./liveness.ts";
 import type { Confirmation, Heard, SessionPorts } from "./ports.ts";
 import type { Question, Reply } from "./questions.ts";
@@ -23,6 +24,7 @@ export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "tellLea
   readonly member: number;
   readonly serveArtifact: ServeArtifact;
   readonly serveSecrets?: ServeSecrets | undefined;
+  readonly serveLogin?: ListenerOptions["serveLogin"];
   /** Of the member's API. */
   readonly listen: HostPort;
   readonly tls: TlsMaterial & { authority(): Promise<ClusterCa> };
@@ -46,7 +48,7 @@ export class AgentService {
   readonly #p: AgentServiceParts;
   /** Apart, so that slow questions cannot hold up heartbeats. */
   readonly #http: Readonly<Record<"heard" | "ask", PeerHttp>>;
-  /** Ends the present stage: waiting for the first token, waiting for the port, or listening. */
+  /** Ends the present stage: waiting for the first token or an OIDC provider, waiting for the port, or listening. */
   #close: () => void;
   #stopped = false;
   #toldAt = -Infinity;
@@ -69,13 +71,12 @@ export class AgentService {
       authority,
     });
     const listenIfNeeded = (): void => {
-      if (p.store.world.get(generations, generationId) === undefined) return;
+      if (p.store.world.get(generations, generationId) === undefined && providerOf(p.store.world) === undefined) return;
       this.#close();
       void this.#listen();
     };
-    this.#close = p.store.onApplied(
-      (changed) => changed?.has(`${generations.name}/${generationId}`) !== false && listenIfNeeded(),
-    );
+    const openers = [`${generations.name}/${generationId}`, `${oidcProviders.name}/${providerId}`];
+    this.#close = p.store.onApplied((changed) => openers.some((thing) => changed?.has(thing) !== false) && listenIfNeeded());
     listenIfNeeded();
   }
 
@@ -131,6 +132,7 @@ export class AgentService {
         onFull,
         serveArtifact: this.#p.serveArtifact,
         serveSecrets: this.#p.serveSecrets,
+        serveLogin: this.#p.serveLogin,
         onRefused,
       });
       this.fault = null;
