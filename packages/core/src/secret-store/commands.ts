@@ -1,3 +1,4 @@
+import * as Schema from "effect/Schema";
 import { defineCommand } from "../kernel/define.ts";
 import { Name } from "../workload-spec/spec.ts";
 import { SecretStore } from "./events.ts";
@@ -8,4 +9,9 @@ export const SetSecretStore = defineCommand({
   id: Name,
   fields: { store: SecretStore },
 });
-export const RemoveSecretStore = defineCommand({ type: "RemoveSecretStore", roles: ["operator"], id: Name, fields: {} });
+export const RemoveSecretStore = defineCommand({
+  type: "RemoveSecretStore",
+  roles: ["operator"],
+  id: Name,
+  fields: { force: Schema.Boolean },
+});

@@ -2,9 +2,12 @@ import { theCluster } from "../cluster/state.ts";
 import { isSameJson } from "../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../kernel/command.ts";
 import { isCloud } from "../kernel/grammar.ts";
+import { secretPathsOf } from "../workload-spec/secrets.ts";
+import { workloads, type WorkloadRow } from "../workload/state.ts";
+import { isRemoved } from "../workload/transitions.ts";
 import { RemoveSecretStore, SetSecretStore } from "./commands.ts";
 import { SecretStoreRemoved, SecretStoreSet } from "./events.ts";
-import { secretStores } from "./state.ts";
+import { secretStores, storeFor } from "./state.ts";
 
 const storesMax = 64;
 
@@ -24,7 +27,12 @@ export const secretStoreRules = [
       return reject("too_large", `a cluster has at most ${storesMax} secret stores`, "remove some first");
     return { events: isSameJson(row, store) ? [] : [SecretStoreSet.of(id, { store })] };
   }),
-  RemoveSecretStore.decidedBy((world, { id }) =>
-    world.get(secretStores, id) === undefined ? noStore(id) : { events: [SecretStoreRemoved.of(id, {})] },
-  ),
+  RemoveSecretStore.decidedBy((world, { id, force }) => {
+    if (world.get(secretStores, id) === undefined) return noStore(id);
+    const usesIt = ({ spec, wanted }: WorkloadRow): boolean =>
+      !isRemoved(wanted) && secretPathsOf(spec.template, spec.tenant).some((path) => storeFor(world, path)?.id === id);
+    const [user] = force ? [] : [...world.all(workloads)].flatMap((each) => (usesIt(each.row) ? each.id : [])).toSorted();
+    if (user === undefined) return { events: [SecretStoreRemoved.of(id, {})] };
+    return reject("conflict", `workload ${user} names a secret of store ${id}`, "with --force the store is removed anyway");
+  }),
 ];

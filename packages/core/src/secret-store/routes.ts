@@ -1,5 +1,5 @@
 import * as Schema from "effect/Schema";
-import { consistency, Count, named, Written } from "../kernel/route-shapes.ts";
+import { consistency, Count, named, TrueOrFalse, Written } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
 import { RemoveSecretStore, SetSecretStore } from "./commands.ts";
 import { SecretStore } from "./events.ts";
@@ -36,9 +36,10 @@ export const secretStoreRoutes = routeGroup("secretStores", "Vault and the cloud
   remove: route({
     ...one,
     method: "DELETE",
-    summary: "Forget a secret store",
+    summary: "Forget a secret store; with force, also one that is in use",
     success: Written,
-    command: (_world, { params }) => RemoveSecretStore.unparsed(params.name, {}),
+    query: { force: Schema.optionalKey(TrueOrFalse) },
+    command: (_world, { params, query }) => RemoveSecretStore.unparsed(params.name, { force: query.force === "true" }),
   }),
   check: route({
     ...one,

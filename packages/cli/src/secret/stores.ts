@@ -1,0 +1,134 @@
+/** `aether secret store …`. */
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/api/client-paths";
+import { SecretStore, Vault } from "@aether/core/secret-store/events";
+import type { StoreShown } from "@aether/core/secret-store/routes";
+import { Name } from "@aether/core/workload-spec/spec";
+import type { Api, Written } from "../context/api.ts";
+import { readCertificates } from "../fence/trust.ts";
+import type { Invocation, Run } from "../shell/command.ts";
+import { exit, Failure, usage } from "../shell/failure.ts";
+import { printable } from "../shell/printable.ts";
+import { printResult } from "../shell/result.ts";
+import { renderTable, type Column } from "../shell/table.ts";
+import { checked, nameOf, withFlags, type FieldFlags } from "../tenancy/change.ts";
+import { withSecrets } from "./connection.ts";
+
+const checkMs = 30_000;
+const help = "see: aether secret store set --help";
+const defaults = { mount: "secret", authMount: "approle", secretId: "${secrets:vault/secret-id}" };
+const withoutSlashes = (text: string): string => text.replaceAll(/^\/+|\/+$/g, "");
+
+const vaultFlags: FieldFlags<Partial<Vault>> = {
+  url: ["url", parseUrl],
+  roleId: ["role-id", String],
+  secretId: ["secret-id", parseReference],
+  mount: ["mount", withoutSlashes],
+  authMount: ["auth-mount", (text) => withoutSlashes(text).replace(/^auth\//, "")],
+  namespace: ["namespace", (text) => (text === "none" ? undefined : withoutSlashes(text))],
+  ca: ["ca", readAuthority],
+};
+
+const columns: readonly Column<StoreShown>[] = [
+  { title: "NAME", cell: ({ name }) => name },
+  { title: "PREFIX", cell: ({ prefix }) => prefix },
+  { title: "MOUNT", cell: ({ vault }) => vault?.mount ?? "-" },
+  { title: "NAMESPACE", cell: ({ vault }) => vault?.namespace ?? "-", wide: true },
+  { title: "SECRET ID", cell: ({ vault }) => vault?.secretId ?? "-", wide: true },
+  { title: "STORE", cell: ({ vault }) => vault?.url ?? "the cloud's", long: "cut" },
+];
+
+const readStores = (api: Api) => api.call<{ readonly stores: readonly StoreShown[] }>("GET", apiPaths.secretStores.list);
+
+export const set: Run = (call, shell) =>
+  withSecrets(call, shell, async (api) => {
+    const name = nameOf(call, Name);
+    const body = storeOf(
+      call,
+      (await readStores(api)).stores.find((store) => store.name === name),
+    );
+    const { index } = await api.call<Written>("PUT", apiPaths.secretStores.set(name), { body, idempotencyKey: randomUUID() });
+    const checkedBy = await checkStore(api, name, undefined, `store ${name} is saved, but `);
+    printResult(
+      call,
+      shell,
+      { name, index, checkedBy },
+      `store ${name} gives the secrets below ${body.prefix}; checked by ${checkedBy}`,
+    );
+    return exit.done;
+  });
+
+export const check: Run = (call, shell) =>
+  withSecrets(call, shell, async (api) => {
+    const [name, reference] = [nameOf(call, Name), call.args["secret"]];
+    const checkedBy = await checkStore(api, name, reference, "");
+    const words = reference === undefined ? `can use store ${name}` : `can read ${reference}`;
+    printResult(call, shell, { name, checkedBy }, `member ${checkedBy} ${words}`);
+    return exit.done;
+  });
+
+export const list: Run = (call, shell) =>
+  withSecrets(call, shell, async (api) => {
+    const answer = await readStores(api);
+    const table = renderTable(columns, answer.stores, call.output === "wide", shell.columns).trimEnd();
+    printResult(call, shell, answer, answer.stores.length === 0 ? `there is no secret store; ${help}` : table);
+    return exit.done;
+  });
+
+export const remove: Run = (call, shell) =>
+  withSecrets(call, shell, async (api) => {
+    const name = nameOf(call, Name);
+    const path = `${apiPaths.secretStores.remove(name)}?force=${call.switched("force")}`;
+    const { index } = await api.call<Written>("DELETE", path, { idempotencyKey: randomUUID() });
+    printResult(call, shell, { name, index }, `store ${name} is removed`);
+    return exit.done;
+  });
+
+function storeOf(call: Invocation, before: SecretStore | undefined): SecretStore {
+  const typed = call.text("prefix");
+  const prefix =
+    typed === undefined ? before?.prefix : checked(call, "--prefix", SecretStore.fields.prefix, `${withoutSlashes(typed)}/`);
+  if (prefix === undefined) throw usage("a new store needs --prefix", help);
+  const namesVault = Object.values(vaultFlags).some(([flag]) => call.text(flag) !== undefined);
+  if (call.switched("cloud") && namesVault) throw usage("--cloud takes none of Vault's flags", help);
+  if (call.switched("cloud") || (before !== undefined && before.vault === undefined && !namesVault)) return { prefix };
+  const vault = withFlags<Partial<Vault>>(call, before?.vault ?? defaults, Vault.fields, vaultFlags);
+  if (vault.url === undefined || vault.roleId === undefined)
+    throw usage("a new store needs --url and --role-id, or --cloud", help);
+  return { prefix, vault: vault as Vault };
+}
+
+/** The member that checked it. */
+async function checkStore(api: Api, name: string, reference: string | undefined, lead: string): Promise<string> {
+  const { checkedBy, fault } = await api.call<{ readonly checkedBy: string; readonly fault: string | null }>(
+    "POST",
+    apiPaths.secretStores.check(name),
+    { body: { reference }, timeoutMs: checkMs },
+  );
+  if (fault === null) return checkedBy;
+  throw new Failure(
+    exit.failed,
+    `${lead}on member ${checkedBy}: ${printable(fault)}`,
+    `to try again: aether secret store check ${name}`,
+  );
+}
+
+/** Refused here, since the general message would repeat a password in it. */
+function parseUrl(text: string): string {
+  if (text.includes("@")) throw usage("--url must not hold a user or password", help);
+  return text.replace(/(?:\/v1)?\/*$/, "").toLowerCase();
+}
+
+function parseReference(text: string): string {
+  if (text.startsWith("${secrets:")) return text;
+  throw usage(
+    "--secret-id takes a reference in single quotes, not the ID",
+    "store the ID first: aether secret set vault/secret-id -",
+  );
+}
+
+function readAuthority(file: string): string | undefined {
+  const read = file === "none" ? undefined : readCertificates(file, process.cwd());
+  if (typeof read === "object") throw usage(`--ca: ${read.fault}`, help);
+  return read;
+}
