@@ -16,6 +16,7 @@ import { loginCommands } from "./login/commands.ts";
 import { nodeCommands } from "./node/commands.ts";
 import { operatorCommands } from "./operator/commands.ts";
 import { rebalanceCommand } from "./rebalance/commands.ts";
+import { secretCommands } from "./secret/commands.ts";
 import { settingCommands } from "./settings/commands.ts";
 import type { CommandSpec, Group } from "./shell/command.ts";
 import { tableAndJson } from "./shell/flags.ts";
@@ -35,6 +36,8 @@ export const groups: readonly Group[] = [
   { path: ["operator"], summary: "The people who may use a cluster" },
   { path: ["oidc"], summary: "The provider at which people log in" },
   { path: ["node"], summary: "Members and agents, and their duty" },
+  { path: ["secret"], summary: "Passwords and keys for workloads, encrypted in the cluster" },
+  { path: ["secret", "store"], summary: "Vault and the cloud's store, as sources of secrets" },
   { path: ["fence"], summary: "Prove that a dead node's work has ended" },
   { path: ["chassis"], summary: "Blade enclosures: power and VLANs by slot" },
   { path: ["chassis", "vlan"], summary: "The VLANs that slots carry" },
@@ -110,6 +113,7 @@ export const commands: readonly CommandSpec[] = [
   ...operatorCommands,
   ...loginCommands,
   ...nodeCommands,
+  ...secretCommands,
   ...fenceCommands,
   ...chassisCommands,
   ...tokenCommands,

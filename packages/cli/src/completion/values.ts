@@ -27,7 +27,7 @@ export const run: Run = async (call, shell) => {
 async function namesOf(kind: string, typed: string, call: Invocation, shell: Shell): Promise<readonly string[]> {
   if (kind === "thing") return await thingsOf(typed, call, shell);
   if (kind === "context") return (await readContexts(shell.home)).contexts.map(({ name }) => name);
-  if (!["node", "agent", "workload", "setting", "commit"].includes(kind)) return [];
+  if (!["node", "agent", "workload", "secret", "setting", "commit"].includes(kind)) return [];
   const connection = await connect(call, shell);
   try {
     const options = { timeoutMs: answerMs };
@@ -38,6 +38,11 @@ async function namesOf(kind: string, typed: string, call: Invocation, shell: She
     if (kind === "workload") {
       const query = { ...options, prefix: typed, stale: true, where: { removed: "true" } };
       return (await allItems(connection.api, workloadsRoute, query)).items.map(({ name }) => name);
+    }
+    if (kind === "secret") {
+      type Listed = { readonly secrets: readonly { readonly name: string }[] };
+      const { secrets } = await connection.api.call<Listed>("GET", `${apiPaths.secrets.list}?consistency=stale`, options);
+      return secrets.map(({ name }) => name);
     }
     if (kind === "commit") {
       const { backups } = await connection.api.call<BackupsAnswer>("GET", `${apiPaths.backups.list}?limit=50`, options);

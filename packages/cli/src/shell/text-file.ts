@@ -53,7 +53,8 @@ const nameOf = (path: string): string => (path === "-" ? "standard input" : path
 const fail = ({ code = exit.usage }: Pick<TextFile, "code">, message: string, hint = "name a file that can be read"): Failure =>
   new Failure(code, message, hint);
 
-async function readBytes(path: string, file: TextFile): Promise<Uint8Array | null> {
+/** Null where there is no such file. */
+export async function readBytes(path: string, file: TextFile): Promise<Uint8Array | null> {
   const { what, hint, bytesMax = bytesMaxDefault } = file;
   const chunks: Uint8Array[] = [];
   let length = 0;

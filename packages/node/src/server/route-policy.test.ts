@@ -49,17 +49,17 @@ describe("role × route", () => {
         .join("; ");
     expect(open("viewer")).toBe(
       "operators: renew; access: logs; artifacts: list get copies; workloads: list get volumes; tenants: list get; " +
-        "volumeBackups: list get jobs job; services: list get; logins: logout; log: history auction",
+        "volumeBackups: list get jobs job; services: list get; secrets: list get; logins: logout; log: history auction",
     );
     expect(open("operator")).toBe(
       "operators: renew; access: logs exec; artifacts: list get remove copies upload append; " +
         "workloads: list get declare stop start restart recover remove volumes promoteVolume deleteVolume; tenants: list get; " +
-        "volumeBackups: list get request jobs job cancel; services: list get; logins: logout; log: history auction",
+        "volumeBackups: list get request jobs job cancel; services: list get; secrets: list get set remove; logins: logout; log: history auction",
     );
   });
 
   it("has no route for a path or a method that nobody named", () => {
-    expect(judge("operator", "GET", "/v1/secrets")).toEqual({ v: "noSuchPath" });
+    expect(judge("operator", "GET", "/v1/riddles")).toEqual({ v: "noSuchPath" });
     expect(judge("operator", "GET", "/v1/nodes/n1/drain/x")).toEqual({ v: "noSuchPath" });
     expect(judge("operator", "DELETE", "/v1/nodes/n1")).toEqual({ v: "noSuchMethod", allowed: ["GET"] });
     expect(judge("operator", "GET", "/v1/peer/append").v).toBe("forbidden");
