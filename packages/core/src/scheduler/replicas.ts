@@ -8,7 +8,8 @@ import type { World } from "../kernel/world.ts";
 import { placements, workloadOf, type Placement } from "../placement/state.ts";
 import { spanText } from "../text/span-text.ts";
 import { VolumePromotionAbandoned, VolumePromotionOrdered, VolumeReplicaDropped } from "../volume/events.ts";
-import type { Volume } from "../volume/state.ts";
+import { volumes, writerOf, type Volume } from "../volume/state.ts";
+import { entryFor, slotOf } from "../workload-spec/storage.ts";
 import type { Replication, WorkloadSpec } from "../workload-spec/spec.ts";
 import { wantsInstances, workloads } from "../workload/state.ts";
 import { candidateOf, ineligibility, mismatch } from "./eligibility.ts";
@@ -17,14 +18,20 @@ import { isReady } from "./instances.ts";
 /** A lost replica is replaced when a copy is overdue by so much. */
 const overdueMs = 600_000;
 
-export const specOfVolume = (world: World, id: string): WorkloadSpec | undefined =>
-  world.get(workloads, workloadOf(id))?.row.spec;
+/** The workload that the volume belongs to. */
+export const workloadOfVolume = (world: World, id: string): string => world.get(volumes, id)?.row.workload ?? workloadOf(id);
 
-export const replicationOf = (world: World, id: string): Replication | undefined =>
-  specOfVolume(world, id)?.template.volumes.find(({ name }) => id.endsWith(`.${name}`))?.replication;
+export const specOfVolume = (world: World, id: string): WorkloadSpec | undefined =>
+  world.get(workloads, workloadOfVolume(world, id))?.row.spec;
+
+/** What its workload's spec says about it. */
+export const entryOfVolume = (world: World, id: string) =>
+  entryFor(workloadOfVolume(world, id), specOfVolume(world, id)?.template.volumes ?? [], id);
+
+export const replicationOf = (world: World, id: string): Replication | undefined => entryOfVolume(world, id)?.replication;
 
 const placementsOf = (world: World, id: string): readonly Placement[] =>
-  world.by(placements, "instance", id.slice(0, id.lastIndexOf(".")));
+  world.by(placements, "instance", `${workloadOfVolume(world, id)}.${slotOf(id)}`);
 
 export const userOfVolume = (world: World, id: string): Placement | undefined =>
   placementsOf(world, id).find(({ row }) => row.ended === null);
@@ -81,7 +88,7 @@ export function replicaAdvice(world: World, volume: Volume, now: number): string
 export function reviewReplica(world: World, volume: Volume, now: number): DomainEvent | null {
   const { id } = volume;
   const { node, replica, promotion, wanted } = volume.row;
-  const workload = world.get(workloads, workloadOf(id))?.row;
+  const workload = world.get(workloads, writerOf(volume))?.row;
   if (replica === null || workload === undefined || wanted === "deleted") return null;
   const [holder, replication, { constraints }] = [candidateOf(world, replica.node), replicationOf(world, id), workload.spec];
   const hasLeft = holder?.incarnation !== replica.incarnation;

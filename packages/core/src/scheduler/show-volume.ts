@@ -1,7 +1,8 @@
 import type { World } from "../kernel/world.ts";
-import type { Volume } from "../volume/state.ts";
+import { writerOf, type Volume } from "../volume/state.ts";
 import { lossOf, promotionRefusal, replicationOf, userOfVolume } from "./replicas.ts";
 import type { VolumeShown } from "./shapes.ts";
+import { readersOf } from "./volume-claims.ts";
 
 export function showVolume(world: World, volume: Volume, now: number): VolumeShown {
   const { id, row } = volume;
@@ -29,5 +30,8 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     replication: declared === undefined && replica === null ? null : replication,
     promoted: promoted && { from: promoted.from, at: promoted.at, lossMs: promoted.lossMs },
     leftovers,
+    ...(row.location !== undefined && { location: row.location }),
+    workload: writerOf(volume),
+    readers: readersOf(world, volume).map((each) => each.id),
   };
 }

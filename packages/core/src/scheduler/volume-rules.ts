@@ -7,13 +7,15 @@ import { isSameJson } from "../kernel/canonical-json.ts";
 import { reject, type Decision, type Rejection } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import { sees } from "../kernel/tenancy.ts";
+import { compareEpochs, type Epoch } from "../kernel/view.ts";
 import type { World } from "../kernel/world.ts";
-import { workloadOf } from "../placement/state.ts";
+import { PlacementStopOrdered } from "../placement/events.ts";
 import { rulesOf } from "../pool/state.ts";
 import { spanText } from "../text/span-text.ts";
 import * as commands from "../volume/commands.ts";
 import * as events from "../volume/events.ts";
 import { viewersOf, volumes, type Volume } from "../volume/state.ts";
+import { isOnNodeDisk } from "../workload-spec/storage.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
 import { candidateOf, ineligibility } from "./eligibility.ts";
 import { accountOf, quotaExcess } from "./ledger.ts";
@@ -27,6 +29,7 @@ import {
   specOfVolume,
   userOfVolume,
 } from "./replicas.ts";
+import { readerRefusal } from "./volume-claims.ts";
 
 const nothing: Decision = { events: [] };
 
@@ -34,12 +37,17 @@ const noVolume = (id: string): Rejection => reject("not_found", `there is no vol
 
 export const volumeRules = [
   commands.DeleteVolume.decidedBy((world, { id }, { actor }) => {
-    const row = world.get(volumes, id)?.row;
-    if (row === undefined || !sees(actor, row.tenant)) return noVolume(id);
-    const user = userOfVolume(world, id);
+    const volume = world.get(volumes, id);
+    if (volume === undefined || !sees(actor, volume.row.tenant)) return noVolume(id);
+    const [{ row }, user] = [volume, userOfVolume(world, id)];
     if (user?.row.node === row.node)
-      return reject("conflict", `${user.id} may be using volume ${id}`, `stop it first: aether workload stop ${workloadOf(id)}`);
-    return row.wanted === "deleted" ? nothing : { events: [events.VolumeDeletionOrdered.of(id, {})] };
+      return reject(
+        "conflict",
+        `${user.id} may be using volume ${id}`,
+        `stop it first: aether workload stop ${user.row.workload}`,
+      );
+    if (row.wanted === "deleted") return nothing;
+    return readerRefusal(world, [volume]) ?? { events: [events.VolumeDeletionOrdered.of(id, {})] };
   }),
   commands.PromoteVolume.decidedBy((world, { id, maxLossMs }, { actor, at }) => {
     const volume = world.get(volumes, id);
@@ -60,6 +68,7 @@ export const volumeRules = [
     const volume = world.get(volumes, id);
     if (volume === undefined || !viewersOf(volume.row).includes(actor.name)) return nothing;
     const { wanted, index } = volume.row;
+    if ("promoted" in state) return reclaim(world, volume, actor.name, state.promoted);
     if ("deleted" in state)
       return wanted === "deleted" && index === state.deleted ? deletion(world, volume, actor.name) : nothing;
     return wanted === "kept" && index === state.index ? { events: holderEvents(volume, actor.name, state) } : nothing;
@@ -93,6 +102,16 @@ function deletion(world: World, { id, row: { node, replica } }: Volume, reporter
   return { events: [events.VolumeDeleted.of(id, {})] };
 }
 
+/** Until the generation is settled nothing starts and nothing is set aside, so the node with the latest promotion has the data. */
+function reclaim(world: World, { id, row }: Volume, node: string, epoch: Epoch): Decision {
+  const isNews = row.promoted === null || compareEpochs(epoch, row.promoted.epoch) > 0;
+  if (isSettled(world) || row.wanted === "deleted" || !isNews) return nothing;
+  const user = userOfVolume(world, id);
+  const stops =
+    user?.row.stop === null && user.row.node !== node ? [PlacementStopOrdered.of(user.id, { reason: "replaced" })] : [];
+  return { events: [events.VolumeReclaimed.of(id, { node, epoch }), ...stops] };
+}
+
 function holderEvents({ id, row }: Volume, node: string, { leftovers, unpacked }: commands.HolderReport): readonly DomainEvent[] {
   const known = row.leftovers.find((each) => each.node === node) ?? { folders: [] };
   const news = isSameJson(known.folders, leftovers) ? [] : [events.VolumeLeftoversReported.of(id, { node, folders: leftovers })];
@@ -121,7 +140,7 @@ function assignment(
     if (!isBidAnswer(bid) || Object.keys(bid.lacks).length > 0) return [];
     const { profile, incarnation } = candidate;
     const score = scoreOf(
-      demand,
+      isOnNodeDisk(volume.row) ? demand : noReservation,
       { offer: bid.offer, reserved: accountOf(world, "node", node).reserved, limits: profile.limits },
       rules,
     );

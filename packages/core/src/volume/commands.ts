@@ -2,7 +2,7 @@ import * as Schema from "effect/Schema";
 import { Stamp } from "../agent/events.ts";
 import { defineCommand } from "../kernel/define.ts";
 import { Index, text } from "../kernel/fields.ts";
-import { Copy, Fault, Folders } from "./events.ts";
+import { Copy, Fault, Folders, PromotionEpoch } from "./events.ts";
 
 const Failed = Schema.Struct({ fault: Fault });
 /** Of a node that has carried out the order of this index. `unpacked` answers a promotion. */
@@ -13,12 +13,15 @@ const HolderReport = Schema.Struct({
 });
 export type HolderReport = typeof HolderReport.Type;
 
-/** `deleted`: the index of the order that the node has carried out. */
+/** `deleted`: the index of the order that the node has carried out. `promoted`: of a promotion that its view does not know. */
 export const ReportVolume = defineCommand({
   type: "ReportVolume",
   roles: ["agent"],
   id: text(128),
-  fields: { stamp: Stamp, state: Schema.Union([Schema.Struct({ deleted: Index }), HolderReport]) },
+  fields: {
+    stamp: Stamp,
+    state: Schema.Union([Schema.Struct({ deleted: Index }), Schema.Struct({ promoted: PromotionEpoch }), HolderReport]),
+  },
 });
 /** Its instance starts with an empty one next time, on any node. */
 export const DeleteVolume = defineCommand({

@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
 import { Index, listOf, NodeName, text, Timestamp } from "../kernel/fields.ts";
-import { Bytes, Name, VolumeDriver } from "../workload-spec/spec.ts";
+import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation } from "../workload-spec/spec.ts";
 
 const first = { v: 1, level: 3 } as const;
 
@@ -52,6 +52,29 @@ export const VolumeLeftoversReported = defineEvent({
 /** A restore is about to replace its data on this node. */
 export const VolumeRestored = defineEvent({ v: 1, level: 4, type: "VolumeRestored", fields: { node: NodeName } });
 
+const fourth = { v: 1, level: 4 } as const;
+
+export const Location = Schema.Struct({ location: VolumeLocation, options: Schema.optionalKey(MountOptions) });
+/** It follows the binding. Later only the options change. */
+export const VolumeLocated = defineEvent({ ...fourth, type: "VolumeLocated", fields: Location.fields });
+export const VolumeGrown = defineEvent({ ...fourth, type: "VolumeGrown", fields: { sizeBytes: Bytes } });
+/** This workload is its writer from now on. */
+export const VolumeAdopted = defineEvent({ ...fourth, type: "VolumeAdopted", fields: { workload: Name } });
+/** The workloads that may have instances which read it. */
+export const VolumeReadersChanged = defineEvent({
+  ...fourth,
+  type: "VolumeReadersChanged",
+  fields: { readers: Schema.Array(Name) },
+});
+
+export const PromotionEpoch = Schema.Struct({ generation: Index, index: Index });
+/** The node was promoted in a part of the log that a recovery has lost. */
+export const VolumeReclaimed = defineEvent({
+  ...fourth,
+  type: "VolumeReclaimed",
+  fields: { node: NodeName, epoch: PromotionEpoch },
+});
+
 export const volumeEvents = [
   VolumeBound,
   VolumeUsed,
@@ -68,5 +91,10 @@ export const volumeEvents = [
   VolumePromotionAbandoned,
   VolumeLeftoversReported,
   VolumeRestored,
+  VolumeLocated,
+  VolumeGrown,
+  VolumeAdopted,
+  VolumeReadersChanged,
+  VolumeReclaimed,
 ];
 export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

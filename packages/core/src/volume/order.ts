@@ -1,11 +1,11 @@
 import type { Epoch } from "../kernel/view.ts";
+import { isOnNodeDisk, type Storage } from "../workload-spec/storage.ts";
 
 /** A volume as a node's view has it, under "volume/ID". The node deletes data only on `deleted`, and then reports `{deleted: index}`. */
-export interface VolumeOrder {
+export interface VolumeOrder extends Storage {
   readonly wanted: "kept" | "deleted";
   /** Of the entry that gave the order. */
   readonly index: number;
-  readonly driver: "folder" | "zfs" | "lvm" | "shared";
   readonly sizeBytes: number;
   /** It has data, so no start may make it anew. */
   readonly used?: boolean;
@@ -21,6 +21,8 @@ export interface Holders {
   readonly promoting: boolean;
   /** Of the promotion that made this node the primary. */
   readonly promoted: Epoch | null;
+  /** The cluster takes the receipt `{promoted}`. */
+  readonly reclaims?: true;
 }
 
 /** The first frame of a stream between a primary and its replica. `index` is that of the volume's order. */
@@ -31,8 +33,9 @@ export interface CopyOrder {
   readonly maxPauseMs: number;
 }
 
+/** Of an entry without `from`. `volumeIdOf` serves all. */
 export const volumeId = (workload: string, slot: string, name: string): string => `${workload}.${slot}.${name}`;
 
 /** Whether its size counts against this node's disk. */
-export const takesRoomOn = ({ driver, holders }: VolumeOrder, node: string): boolean =>
-  driver !== "shared" && (holders === undefined || holders.primary === node || holders.replica === node);
+export const takesRoomOn = ({ holders, ...storage }: VolumeOrder, node: string): boolean =>
+  isOnNodeDisk(storage) && (holders === undefined || holders.primary === node || holders.replica === node);

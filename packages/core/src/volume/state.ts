@@ -3,9 +3,13 @@ import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Epoch } from "../kernel/view.ts";
 import type { Stored, Table, World } from "../kernel/world.ts";
 import type { Binding, Copy, VolumeEvent } from "./events.ts";
-import { volumeId, type VolumeOrder } from "./order.ts";
+import type { VolumeOrder } from "./order.ts";
+import { isOnNodeDisk, isShared, volumeIdOf, type VolumeUse } from "../workload-spec/storage.ts";
 
-export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index"> {
+export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options"> {
+  /** Its writer. Default: the beginning of its id. */
+  readonly workload?: string;
+  readonly readers?: readonly string[];
   readonly used: boolean;
   readonly replica: {
     readonly node: string;
@@ -32,6 +36,8 @@ interface Promotion {
   readonly lossMs: number;
 }
 
+type HolderEvent = Extract<VolumeEvent, { type: `Volume${"Replica" | "Cop" | "Promot" | "Leftovers" | "Reclaimed" | "Restored"}${string}` }>;
+
 const leftoversMax = 16;
 
 export const unreplicated = {
@@ -43,23 +49,27 @@ export const unreplicated = {
   leftovers: [],
 } as const;
 
+/** The workload that it belongs to. */
+export const writerOf = ({ id, row }: Pick<Volume, "id" | "row">): string => row.workload ?? id.slice(0, id.indexOf("."));
+
 const holdersOf = ({ node, replica }: VolumeRow): readonly string[] => (replica === null ? [node] : [node, replica.node]);
 export const viewersOf = (row: VolumeRow): readonly string[] => [
   ...new Set([...holdersOf(row), ...row.leftovers.map(({ node }) => node)]),
 ];
 
-export const volumes: Table<VolumeRow, "workload" | "node" | "view" | "kept" | "copied" | "tenant"> = {
+export const volumes: Table<VolumeRow, "workload" | "name" | "node" | "view" | "kept" | "copied" | "tenant"> = {
   name: "volume",
   indexes: {
-    workload: (_row, id) => id.split(".", 1),
+    workload: (row, id) => [writerOf({ id, row })],
+    name: (_row, id) => id.split(".", 1),
     node: holdersOf,
     view: viewersOf,
-    kept: ({ node, wanted, driver }) => (wanted === "kept" && driver !== "shared" ? [node] : []),
+    kept: ({ node, wanted, driver }) => (wanted === "kept" && !isShared(driver) ? [node] : []),
     copied: ({ wanted, replica }) => (wanted === "kept" && replica?.copy ? [replica.node] : []),
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
   },
   sums: {
-    node: ({ driver, sizeBytes }) => ({ diskBytes: driver === "shared" ? 0 : sizeBytes }),
+    node: (row) => ({ diskBytes: isOnNodeDisk(row) ? row.sizeBytes : 0 }),
     tenant: (row) => ({ diskBytes: row.sizeBytes * holdersOf(row).length }),
   },
 };
@@ -69,16 +79,16 @@ export const volumesOf = (
   world: World,
   workload: string,
   slot: string,
-  named: readonly { readonly name: string }[],
-): readonly Stored<VolumeRow>[] => named.flatMap(({ name }) => world.get(volumes, volumeId(workload, slot, name)) ?? []);
+  named: readonly VolumeUse[],
+): readonly Stored<VolumeRow>[] => named.flatMap((entry) => world.get(volumes, volumeIdOf(workload, slot, entry)) ?? []);
 
-export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, { index, at }: EventContext): VolumeRow | undefined {
+export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, context: EventContext): VolumeRow | undefined {
+  const { index } = context;
   if (event.type === "VolumeBound") {
     const { node, driver, sizeBytes, tenant } = event;
     return { node, driver, sizeBytes, tenant, used: false, wanted: "kept", index, ...unreplicated };
   }
   if (row === undefined) throw new Error(`${event.type} of volume ${event.id}, which does not exist`);
-  const { replica } = row;
   switch (event.type) {
     case "VolumeUsed":
       return { ...row, used: true };
@@ -86,6 +96,27 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, { i
       return { ...row, wanted: "deleted", index, promotion: null };
     case "VolumeMoved":
       return { ...row, node: event.node };
+    case "VolumeLocated": {
+      const [{ options: _before, ...rest }, { location, options }] = [row, event];
+      return { ...rest, location, ...(options !== undefined && { options }) };
+    }
+    case "VolumeGrown":
+      return { ...row, sizeBytes: event.sizeBytes };
+    case "VolumeAdopted":
+      return { ...row, workload: event.workload };
+    case "VolumeReadersChanged":
+      return { ...row, readers: event.readers };
+    case "VolumeDeleted":
+    case "VolumeReleased":
+      return undefined;
+    default:
+      return evolveHolders(row, event, context);
+  }
+}
+
+function evolveHolders(row: VolumeRow, event: HolderEvent, context: EventContext): VolumeRow {
+  const [{ replica }, { index, at }] = [row, context];
+  switch (event.type) {
     case "VolumeReplicaAssigned":
       return {
         ...row,
@@ -130,9 +161,8 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, { i
       return { ...row, leftovers: leftoversWith(row, event.node, event.folders) };
     case "VolumeRestored":
       return { ...restoredOn(row, event.node), index, used: true, wanted: "kept" };
-    case "VolumeDeleted":
-    case "VolumeReleased":
-      return undefined;
+    case "VolumeReclaimed":
+      return reclaimed(row, event, context);
     default:
       throw foreignEvent("volume", event);
   }
@@ -140,9 +170,15 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, { i
 
 /** The node that had the data sets it aside, as after a promotion. */
 const restoredOn = (row: VolumeRow, node: string): VolumeRow =>
-  row.node === node || row.driver === "shared"
+  row.node === node || isShared(row.driver)
     ? { ...row, node }
     : { ...row, node, promoted: null, leftovers: leftoversWith(row, row.node, null) };
+/** The other holder sets its data aside. What the lost promotion cost is not known any more. */
+function reclaimed(row: VolumeRow, { node, epoch }: { node: string; epoch: Epoch }, { index, at }: EventContext): VolumeRow {
+  const from = holdersOf(row).find((holder) => holder !== node);
+  const leftovers = from === undefined ? row.leftovers : leftoversWith(row, from, null);
+  return { ...row, ...unreplicated, index, node, leftovers, promoted: { epoch, from: from ?? node, at, lossMs: 0 } };
+}
 
 function leftoversWith({ leftovers }: VolumeRow, node: string, folders: readonly string[] | null): VolumeRow["leftovers"] {
   const others = leftovers.filter((each) => each.node !== node);

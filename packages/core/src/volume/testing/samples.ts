@@ -4,6 +4,11 @@ const id = "db.0.data";
 
 export const samples = [
   events.VolumeBound.of(id, { node: "a1", driver: "folder", sizeBytes: 2 ** 30, tenant: null }),
+  events.VolumeLocated.of(id, { location: "files:/export", options: "vers=4.2" }),
+  events.VolumeAdopted.of(id, { workload: "postgres" }),
+  events.VolumeGrown.of(id, { sizeBytes: 2 ** 31 }),
+  events.VolumeReadersChanged.of(id, { readers: ["report"] }),
+  events.VolumeReclaimed.of(id, { node: "a2", epoch: { generation: 1, index: 90 } }),
   events.VolumeUsed.of(id, {}),
   events.VolumeMoved.of(id, { node: "a3" }),
   events.VolumeReplicaAssigned.of(id, { node: "a2", incarnation: 7 }),

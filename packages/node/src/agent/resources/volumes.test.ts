@@ -45,13 +45,13 @@ it("a bare mount point gets no data, and confirms no deletion", async () => {
   const { root, node, start } = setUp("shared");
   rmSync(root, { recursive: true });
   await expect(start(1, 1)).rejects.toThrow("mount the share");
-  await expect(deleteVolume(node({}), "web.0.data", "shared")).rejects.toThrow("mount the share");
+  await expect(deleteVolume(node({}), "web.0.data", { driver: "shared" })).rejects.toThrow("mount the share");
   expect(existsSync(root)).toBe(false);
 });
 
 it("an old order does not delete a shared volume that was made anew", async () => {
   const { root, node, start } = setUp("shared");
-  const remove = (index: number) => deleteVolume(node({ epoch: { generation: 1, index } }), "web.0.data", "shared");
+  const remove = (index: number) => deleteVolume(node({ epoch: { generation: 1, index } }), "web.0.data", { driver: "shared" });
   await start(1, 50);
   await expect(remove(40)).rejects.toThrow("refuses 1.40");
   expect(readdirSync(root)).toContain("web.0.data");

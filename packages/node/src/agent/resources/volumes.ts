@@ -1,12 +1,17 @@
 /** Gives volumes to tasks and deletes them, under the rules of epochs in docs/internals/volumes.md. */
 import type { Assignment } from "@aether/core/placement/assignment";
-import { volumeId, type VolumeOrder } from "@aether/core/volume/order";
+import type { VolumeOrder } from "@aether/core/volume/order";
+import { isReader, isShared, volumeIdOf, type Storage } from "@aether/core/workload-spec/storage";
 import type { View } from "../ports.ts";
-import { claimEpoch, markFolder, refuseOlder } from "../runtime/disks/epoch-mark.ts";
+import { accountOf } from "../runtime/account.ts";
+import { slow } from "../runtime/disks/content.ts";
+import { childProcesses, claimEpoch, markFolder, ownThreads, refuseOlder } from "../runtime/disks/epoch-mark.ts";
 import { volumeFolder } from "../runtime/disks/folder.ts";
 import type { Runtimes } from "../runtime/list.ts";
-import { removeTree } from "../runtime/remove-tree.ts";
-import type { Disk, Task } from "../runtime/runtime.ts";
+import type { AttachedDisk, Task } from "../runtime/runtime.ts";
+import { runTool } from "../runtime/tool.ts";
+
+type Entry = Assignment["template"]["volumes"][number];
 
 export interface VolumeSources {
   readonly dataDir: string;
@@ -17,30 +22,67 @@ export interface VolumeSources {
 }
 
 export async function attachVolumes(sources: VolumeSources, assignment: Assignment): Promise<Task["volumes"]> {
-  const { workload, slot, template, generation, index } = assignment;
-  const volumes: Record<string, Disk> = {};
-  for (const { name, driver, sizeBytes } of template.volumes) {
-    const id = volumeId(workload, slot, name);
-    const { disks, place } = await locate(sources, id, driver);
-    const order = sources.view().things[`volume/${id}`] as VolumeOrder | undefined;
-    if (order?.used === true && !(await disks.has(id))) throw new Error(`the data of volume ${id} is missing`);
-    await claimEpoch(place, { generation, index });
-    volumes[name] = await disks.attach(id, sizeBytes, template.kind === "vm" ? "device" : "folder");
-  }
+  const volumes: Record<string, AttachedDisk> = {};
+  for (const entry of assignment.template.volumes)
+    volumes[entry.name] = await (isReader(entry) ? attachReader : attachWriter)(sources, assignment, entry);
   return volumes;
 }
 
-export async function deleteVolume(sources: VolumeSources, id: string, driver: string): Promise<void> {
+export async function deleteVolume(sources: VolumeSources, id: string, storage: Storage): Promise<void> {
   const { epoch } = sources.view();
-  const { disks, place } = await locate(sources, id, driver);
+  const { disks, place, files } = await locateVolume(sources, id, storage);
   // The order may be from a stored view, and another node may have made the volume anew since.
-  if (driver === "shared") await refuseOlder(place, epoch);
+  if (isShared(storage.driver)) await refuseOlder(place, epoch, files);
   await sources.copied?.(id);
   await disks.delete(id);
-  await removeTree(markFolder(place));
+  await files.remove(markFolder(place));
 }
 
-async function locate({ runtimes, dataDir }: VolumeSources, id: string, driver: string) {
-  const disks = await runtimes.driver(driver);
-  return { disks, place: (await disks.placeOf?.(id)) ?? volumeFolder(dataDir, id) };
+/** `place`: the volume's folder, or where that would be. `files` reaches the epoch mark beside it. */
+export async function locateVolume(
+  { runtimes, dataDir }: Pick<VolumeSources, "runtimes" | "dataDir">,
+  id: string,
+  storage: Storage,
+) {
+  const disks = await runtimes.driver(storage);
+  const place = await disks.placeOf?.(id);
+  return { disks, place: place ?? volumeFolder(dataDir, id), files: place === undefined ? ownThreads : childProcesses };
+}
+
+async function attachWriter(sources: VolumeSources, assignment: Assignment, entry: Entry): Promise<AttachedDisk> {
+  const { workload, slot, template, generation, index } = assignment;
+  const id = volumeIdOf(workload, slot, entry);
+  const { disks, place, files } = await locateVolume(sources, id, entry);
+  const order = sources.view().things[`volume/${id}`] as VolumeOrder | undefined;
+  if (order?.used === true && !(await disks.has(id))) throw new Error(`the data of volume ${id} is missing`);
+  await claimEpoch(place, { generation, index }, files);
+  const disk = await disks.attach(id, entry.sizeBytes, template.kind === "vm" ? "device" : "folder");
+  if (entry.mode !== undefined) await runTool("chmod", [entry.mode.toString(8), "--", disk.path]);
+  if (entry.owner !== undefined) return giveTo(entry.owner, disk.path).then(() => ({ ...disk, isOwned: true }));
+  return files === ownThreads || template.kind === "vm" ? disk : { ...disk, isOwned: await isOwned(assignment, disk.path) };
+}
+
+/** It claims no epoch, and changes nothing. */
+async function attachReader(sources: VolumeSources, { workload, slot }: Assignment, entry: Entry): Promise<AttachedDisk> {
+  const [id, disks] = [volumeIdOf(workload, slot, entry), await sources.runtimes.driver(entry)];
+  if (!(await disks.has(id))) throw new Error(`the data of volume ${id} is missing`);
+  const disk = await disks.attachReader(id);
+  if (disk.type === "device") throw new Error(`the volume ${id} is a virtual machine's disk, which only that machine can read`);
+  return { ...disk, isOwned: true };
+}
+
+const ownerOf = (folder: string): Promise<string> => runTool("stat", ["-L", "-c", "%u:%g", "--", folder], { timeout: 30_000 });
+
+/** All files, when the top folder has another owner. chown follows no link, and changes the top last. */
+async function giveTo(owner: string, folder: string): Promise<void> {
+  const { uid = process.getuid?.(), gid = process.getgid?.() } = (await accountOf(owner)) ?? {};
+  if ((await ownerOf(folder)) !== `${uid}:${gid}`) await runTool("chown", ["-hRP", `+${uid}:+${gid}`, "--", `${folder}/`], slow);
+}
+
+/** What the runtime would find out itself, if it could not hang on it. */
+async function isOwned({ template }: Assignment, folder: string): Promise<boolean> {
+  if (template.kind === "container")
+    return (await runTool("find", [`${folder}/`, "-maxdepth", "0", "-empty"], { timeout: 30_000 }).catch(() => "")) === "";
+  const account = await accountOf(template.user);
+  return account === undefined || (await ownerOf(folder)).startsWith(`${account.uid}:`);
 }

@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { basename, dirname, join } from "node:path";
 import { removeTree } from "../remove-tree.ts";
-import { runTool, ToolError } from "../tool.ts";
+import { runTool, tolerate } from "../tool.ts";
 import { checkedName, isSnapshotName, noData, noSnapshot, oldestFirst, slow } from "./content.ts";
 import type { Disk, Hold, OpenSnapshot, Snapshot, VolumeContent } from "./content.ts";
 
@@ -11,12 +11,17 @@ const snapshotsFolder = (place: string): string => `${place}@snapshots`;
 const scratchFolder = (place: string): string => `${place}@scratch`;
 /** Complete and synced. It is the volume from the moment that it has this name. */
 export const restoredFolder = (place: string): string => `${place}@restored`;
+export const replicaFolder = (place: string): string => `${place}@replica`;
 export const companionsOf = (place: string): readonly string[] =>
-  [restoredFolder, snapshotsFolder, scratchFolder].map((of) => of(place));
+  [restoredFolder, snapshotsFolder, scratchFolder, replicaFolder].map((of) => of(place));
 
 export abstract class FolderContent implements VolumeContent {
   /** The path of the volume's folder. */
   protected abstract locate(id: string): Promise<string>;
+
+  async attachReader(id: string): Promise<Disk> {
+    return { type: "folder", path: await this.locate(id) };
+  }
 
   async takeSnapshot(id: string, name: string, hold: Hold = (work) => work()): Promise<void> {
     const place = await this.locate(id);
@@ -98,7 +103,7 @@ async function discard(place: string, path: string): Promise<void> {
   await move(path, join(scratchFolder(place), `${basename(path)}-${randomUUID()}`));
 }
 
-async function move(from: string, to: string): Promise<void> {
+export async function move(from: string, to: string): Promise<void> {
   await runTool("mv", ["-T", "--", from, to]);
   await runTool("sync", ["--", dirname(from), dirname(to)]);
 }
@@ -119,11 +124,8 @@ export async function removeFolder(path: string): Promise<void> {
 }
 
 /** It rejects when it cannot tell. */
-export const isFolder = (path: string): Promise<boolean> =>
-  runTool("stat", ["-L", "-c", "%F", "--", path], { timeout: 30_000 }).then(
-    (type) => type === "directory",
-    (error: unknown) => {
-      if (error instanceof ToolError && error.message.endsWith("No such file or directory")) return false;
-      throw error;
-    },
-  );
+export const isFolder = async (path: string): Promise<boolean> => (await typeOf(path)) === "directory";
+export const isFile = async (path: string): Promise<boolean> => (await typeOf(path))?.startsWith("regular") === true;
+
+const typeOf = (path: string): Promise<string | null> =>
+  runTool("stat", ["-L", "-c", "%F", "--", path], { timeout: 30_000 }).catch(tolerate(/No such file or directory$/));

@@ -7,7 +7,7 @@ import type { Disk, DiskDriver } from "../runtime.ts";
 import { companionsOf, finishRestore, FolderContent, restoredFolder } from "./folder-content.ts";
 
 export const volumeFolder = (dataDir: string, id: string): string => join(dataDir, "volumes", id);
-export const replicaFolder = (place: string): string => `${place}@replica`;
+export { replicaFolder } from "./folder-content.ts";
 
 export const folderDriver = (dataDir: string): DiskDriver => new FolderDriver(dataDir);
 
@@ -37,7 +37,7 @@ export class FolderDriver extends FolderContent implements DiskDriver {
 
   async delete(id: string): Promise<void> {
     const place = await this.locate(id);
-    for (const path of [...companionsOf(place), place, replicaFolder(place)]) await removeTree(path);
+    for (const path of [...companionsOf(place), place]) await removeTree(path);
   }
 
   protected locate(id: string): Promise<string> {

@@ -53,6 +53,12 @@ export class LvmDriver implements DiskDriver {
     return disk;
   }
 
+  async attachReader(id: string): Promise<Disk> {
+    const found = (await this.#volumes()).get(nameOf(id));
+    if (found === undefined) throw noData(id);
+    return this.#open(nameOf(id), found.type);
+  }
+
   async delete(id: string): Promise<void> {
     const snapshots = (await this.listSnapshots(id)).map(({ name }) => snapshotOf(id, name));
     await this.#remove(restoredOf(id), ...snapshots, nameOf(id), draftOf(id));

@@ -49,6 +49,8 @@ export class ZfsDriver implements DiskDriver {
     return this.#open(dataset);
   }
 
+  attachReader = (id: string): Promise<Disk> => this.#open(this.datasetOf(id));
+
   /** With its snapshots. ZFS refuses while one of them has a clone of an operator's. */
   async delete(id: string): Promise<void> {
     const ours = (await this.datasets()).filter((name) => name.startsWith(this.datasetOf(id, "")) && !name.includes(":aside-"));
