@@ -36,7 +36,10 @@ interface Promotion {
   readonly lossMs: number;
 }
 
-type HolderEvent = Extract<VolumeEvent, { type: `Volume${"Replica" | "Cop" | "Promot" | "Leftovers" | "Reclaimed" | "Restored"}${string}` }>;
+type HolderEvent = Extract<
+  VolumeEvent,
+  { type: `Volume${"Replica" | "Cop" | "Promot" | "Leftovers" | "Reclaimed" | "Restored"}${string}` }
+>;
 
 const leftoversMax = 16;
 

@@ -37,6 +37,13 @@ export const storageOf = (storage: Storage): Storage => parseStorageKey(storageK
 export const volumeIdOf = (workload: string, slot: string, { name, from = workload }: VolumeUse): string =>
   from.includes(".") ? `${from}.${name}` : `${from}.${slot}.${name}`;
 
+/** NAME.SLOT, for the instance itself and for each volume that it owns. Jobs on volumes are found by it. */
+export const stemsOf = (workload: string, slot: string, entries: readonly VolumeUse[]): readonly string[] => [
+  ...new Set(
+    [workload, ...entries.flatMap((entry) => (isReader(entry) ? [] : (entry.from ?? [])))].map((name) => `${name}.${slot}`),
+  ),
+];
+
 export const slotOf = (id: string): string => id.slice(id.indexOf(".") + 1, id.lastIndexOf("."));
 
 /** It reads a volume that belongs to another workload. */
