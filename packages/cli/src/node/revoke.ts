@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { isShared } from "@aether/core/workload-spec/storage";
 import { apiPaths } from "@aether/core/api/client-paths";
 import { mayLive } from "@aether/core/instance/transitions";
 import type { Api, InstancesAnswer, NodeAnswer, Written } from "../context/api.ts";
@@ -34,7 +35,7 @@ export async function confirmRevocation(api: Api, shell: Shell, name: string, ye
   if (agent == null || agent.revoked) return;
   const { items } = await allItems(api, volumesRoute, {});
   const held = items.filter(
-    ({ node, replication, driver, deleting }) => [node, replication?.node].includes(name) && driver !== "shared" && !deleting,
+    ({ node, replication, driver, deleting }) => [node, replication?.node].includes(name) && !isShared(driver) && !deleting,
   );
   const data = held[0] === undefined ? "" : `the data of ${held[0].id}${held.length > 1 ? ` and ${held.length - 1} more` : ""}`;
   if (agent.managed && (await hasMachine(api, name)))

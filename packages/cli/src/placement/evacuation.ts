@@ -1,4 +1,5 @@
 /** What happens to the instances of a node that drains. */
+import { isShared } from "@aether/core/workload-spec/storage";
 import type { InstanceShown, WorkloadShown } from "@aether/core/scheduler/shapes";
 import type { Api } from "../context/api.ts";
 import { counted } from "../shell/counted.ts";
@@ -45,7 +46,7 @@ export class Evacuation {
     for (const [name, instances] of [...Map.groupBy(goneFirst, ({ workload }) => workload)].slice(0, detailedMax)) {
       const workload = await orNull(readWorkload(this.#api, name));
       for (const { id, node, driver } of workload?.volumes ?? [])
-        if (node === this.#node && driver !== "shared") this.volumes.add(id);
+        if (node === this.#node && !isShared(driver)) this.volumes.add(id);
       for (const instance of instances) {
         const move = workload === null ? resting("cannot be read") : moveOf(instance, workload);
         if (move.text !== this.#open.get(instance)?.text) this.#tell(`${instance.name} ${move.text}`);

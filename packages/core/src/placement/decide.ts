@@ -5,6 +5,7 @@ import { isNewer } from "../kernel/view.ts";
 import type { World } from "../kernel/world.ts";
 import { VolumeReleased, VolumeUsed } from "../volume/events.ts";
 import { volumesOf } from "../volume/state.ts";
+import { isShared } from "../workload-spec/storage.ts";
 import { templateAt, workloads } from "../workload/state.ts";
 import { MovePlacement, ReportPlacement } from "./commands.ts";
 import { PlacementMoveRequested, PlacementReported } from "./events.ts";
@@ -39,7 +40,7 @@ export const isMovable = (world: World, row: PlacementRow): boolean =>
 /** It has a volume that is neither shared nor replicated, so no other node could run it. */
 export const isTiedByData = (world: World, row: PlacementRow): boolean =>
   row.exclusive === true &&
-  templateOf(world, row)?.volumes.some(({ driver, replication }) => driver !== "shared" && replication === undefined) === true;
+  templateOf(world, row)?.volumes.some(({ driver, replication }) => !isShared(driver) && replication === undefined) === true;
 
 function speaksFor(world: World, actor: Identity, { node, incarnation }: PlacementRow): boolean {
   const agent = world.get(agents, node)?.row;

@@ -7,7 +7,7 @@ import type { PlacementRow } from "./state.ts";
 
 export const placementView: NounView<PlacementRow> = {
   to: { index: "view" },
-  needs: (row) => (row.secretsChanged === undefined || row.ended !== null ? 0 : 4),
+  needs: (row) => (row.ended !== null ? 0 : row.secretsChanged === undefined ? (row.level ?? 0) : 4),
   render: (row, _level, world): PlacementView | undefined => {
     if (world.get(agents, row.node)?.row.incarnation !== row.incarnation) return undefined;
     const { workload, slot, run, reservation, generation = 1, dueAt = null, tenant = null, vlan = null } = row;

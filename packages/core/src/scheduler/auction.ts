@@ -11,12 +11,10 @@ import { placementId, type Placement } from "../placement/state.ts";
 import type { Pool } from "../pool/events.ts";
 import { rulesOf } from "../pool/state.ts";
 import { tenants } from "../tenant/state.ts";
-import { VolumeBound, VolumeMoved } from "../volume/events.ts";
-import { volumeId } from "../volume/order.ts";
-import { volumes, volumesOf } from "../volume/state.ts";
 import { needsIn } from "../secret/needs.ts";
 import { portKey } from "../workload-spec/needs.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
+import { hasLevel4Volumes } from "../workload-spec/volume-rules.ts";
 import type { Batch } from "./batch.ts";
 import { bidOf, type Bidder, type Field } from "./bidders.ts";
 import { presenceOf } from "./eligibility.ts";
@@ -25,6 +23,7 @@ import { charged, quotaExcess, reservationOf } from "./ledger.ts";
 import { cheapestEviction } from "./preemption.ts";
 import { Spread } from "./spread.ts";
 import type { Vacancy } from "./vacancy.ts";
+import { claimEvents, volumeDemand, type Claimant } from "./volume-claims.ts";
 
 /** `bidders` are those that lacked only room. */
 export type Failure = Field;
@@ -149,18 +148,11 @@ export class WorkloadAuction {
     return null;
   }
 
-  #newVolumes({ slot }: Vacancy) {
-    const named = this.#spec.template.volumes.map((volume) => ({
-      ...volume,
-      id: volumeId(this.#workload.id, slot, volume.name),
-    }));
-    return named.filter(({ id }) => this.#batch.world.get(volumes, id) === undefined);
-  }
+  #claimantOf = ({ slot }: Vacancy): Claimant => ({ workload: this.#workload.id, slot, spec: this.#spec });
 
   #demandOf(vacancy: Vacancy, of: "node" | "tenant"): Reservation {
-    return this.#newVolumes(vacancy)
-      .filter(({ driver }) => of === "tenant" || driver !== "shared")
-      .reduce((sum, { sizeBytes }) => plus(sum, { diskBytes: sizeBytes }), this.#reservation);
+    const diskBytes = volumeDemand(this.#batch.world, this.#claimantOf(vacancy), of);
+    return diskBytes === 0 ? this.#reservation : plus(this.#reservation, { diskBytes });
   }
 
   /** The placement that the winning entry orders to stop. */
@@ -192,12 +184,7 @@ export class WorkloadAuction {
     const generation = currentGeneration(this.#batch.world)?.generation ?? 1;
     const lost = this.#lostOf(vacancy);
     if (lost !== undefined) this.#batch.stop(lost, { reason: "replaced" });
-    for (const volume of volumesOf(this.#batch.world, this.#workload.id, vacancy.slot, this.#spec.template.volumes))
-      if (volume.row.driver === "shared" && volume.row.node !== node) this.#batch.add(VolumeMoved.of(volume.id, { node }));
-    for (const volume of this.#newVolumes(vacancy))
-      this.#batch.add(
-        VolumeBound.of(volume.id, { node, driver: volume.driver, sizeBytes: volume.sizeBytes, tenant: tenant ?? null }),
-      );
+    for (const event of claimEvents(this.#batch.world, this.#claimantOf(vacancy), node)) this.#batch.add(event);
     this.#batch.add(
       PlacementMade.of(id, {
         node,
@@ -213,6 +200,7 @@ export class WorkloadAuction {
         ...(isExclusive(this.#spec) && { exclusive: true }),
         ...(this.#spec.template.singleton && { singleton: true }),
         ...(this.#spec.template.stay === true && { stay: true }),
+        ...(hasLevel4Volumes(this.#spec.template) && { level: 4 }),
         ...(refusals > 0 && { refusals }),
         ...(dueAt !== null && { dueAt }),
         ...(tenant !== undefined && { tenant }),

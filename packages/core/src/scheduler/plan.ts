@@ -7,7 +7,8 @@ import type { World } from "../kernel/world.ts";
 import { PlacementRestartOrdered, PlacementRetired, PlacementStopOrdered, type StopReason } from "../placement/events.ts";
 import type { Placement } from "../placement/state.ts";
 import { mustStopForRestore } from "../volume-job/state.ts";
-import { volumesOf } from "../volume/state.ts";
+import { volumes, volumesOf } from "../volume/state.ts";
+import { isShared, stemsOf } from "../workload-spec/storage.ts";
 import { wantsInstances } from "../workload/state.ts";
 import { cleanUp } from "./clean-up.ts";
 import { candidateOf, mismatch, presenceOf } from "./eligibility.ts";
@@ -80,7 +81,10 @@ class Planner {
     this.#budget = type === "job" ? Infinity : maxUnavailable - this.#down.length;
     const unproven = this.#unprovenUntil(instances);
     this.#budget -= unproven.length;
-    this.againAt = unproven.length === 0 ? undefined : Math.min(...unproven);
+    // The end of a volume with another name does not wake the workload that waits for it.
+    const isPurging =
+      workload.row.wanted === "purged" && world.by(volumes, "workload", workload.id).some(({ row }) => row.workload);
+    this.againAt = isPurging ? now + provenMs : unproven.length === 0 ? undefined : Math.min(...unproven);
     this.#surge = maxUnavailable - instances.filter(({ active }) => active.length > 1).length;
   }
 
@@ -88,7 +92,9 @@ class Planner {
     const [current, ...older] = instance.active;
     if (!instance.inSpec || !wantsInstances(this.#workload.row))
       return instance.active.forEach((each) => this.#stop(each, "unwanted"));
-    if (current?.row.exclusive === true && mustStopForRestore(this.#world, `${this.#workload.id}.${instance.slot}`))
+    const stems =
+      current?.row.exclusive === true ? stemsOf(this.#workload.id, instance.slot, this.#workload.row.spec.template.volumes) : [];
+    if (current !== undefined && stems.some((stem) => mustStopForRestore(this.#world, stem)))
       return this.#stop(current, "updated");
     // A move has failed. The instance has not finished, because its old placement still runs.
     if (current !== undefined && instance.finished !== undefined) this.events.push(PlacementRetired.of(instance.finished.id, {}));
@@ -133,7 +139,7 @@ class Planner {
       row: { spec },
     } = this.#workload;
     return this.#down.every(({ slot }) =>
-      volumesOf(this.#world, id, slot, spec.template.volumes).some(({ row }) => row.driver !== "shared" && row.node === node),
+      volumesOf(this.#world, id, slot, spec.template.volumes).some(({ row }) => !isShared(row.driver) && row.node === node),
     );
   }
 

@@ -131,6 +131,10 @@ export const VolumeShown = named(
     replication: Schema.NullOr(ReplicationShown),
     promoted: Schema.NullOr(Schema.Struct({ from: Text, at: Count, lossMs: Count })),
     leftovers: Schema.Array(Schema.Struct({ node: Text, folders: Schema.NullOr(Schema.Array(Text)) })),
+    location: Schema.optionalKey(Text),
+    /** Its writer, and the placements that read it. */
+    workload: Schema.optionalKey(Text),
+    readers: Schema.optionalKey(Schema.Array(Text)),
   }),
 );
 export type VolumeShown = typeof VolumeShown.Type;

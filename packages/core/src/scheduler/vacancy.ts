@@ -6,12 +6,14 @@ import type { World } from "../kernel/world.ts";
 import { isTiedByData } from "../placement/decide.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
 import { restoreOf } from "../volume-job/state.ts";
-import { volumesOf, type Volume } from "../volume/state.ts";
+import { volumes, volumesOf, type Volume } from "../volume/state.ts";
+import { isShared, stemsOf, storageKey, volumeIdOf } from "../workload-spec/storage.ts";
 import type { Constraints, WorkloadSpec } from "../workload-spec/spec.ts";
 import { candidateOf, ineligibility, presenceOf } from "./eligibility.ts";
 import { homeOf, isProvenFor } from "./home.ts";
 import { isExclusive, type Instance, type Workload } from "./instances.ts";
 import { answers, replicaAdvice } from "./replicas.ts";
+import { claimObstacle } from "./volume-claims.ts";
 
 export interface Vacancy {
   readonly slot: string;
@@ -30,6 +32,7 @@ export interface Vacancy {
 export type Obstacle = Reason & { readonly until?: number };
 
 const avoidedMs = 30_000;
+const foreignMs = 2_000;
 const refusalsAtOnce = 3;
 const [refusedMs, refusedMsMax] = [5_000, 900_000];
 /** An agent names only so many. */
@@ -52,7 +55,8 @@ export function vacancyOf(
   const stray = spec.template.singleton ? strayNode(world, name, spec.template.stay) : undefined;
   if (stray !== undefined) return { reason: "stray", detail: unprovenText(world, name, stray) };
 
-  const restore = spec.template.volumes.length === 0 ? undefined : restoreOf(world, name);
+  const stems = spec.template.volumes.length === 0 ? [] : stemsOf(id, slot, spec.template.volumes);
+  const [restore] = stems.flatMap((stem) => restoreOf(world, stem) ?? []);
   if (restore !== undefined) return { reason: "volume", detail: `${restore.row.volume} is being restored by job ${restore.id}` };
 
   // A move that fails is repeated as slowly as a refusal.
@@ -69,12 +73,17 @@ export function vacancyOf(
 
   const data = volumesOf(world, id, slot, spec.template.volumes);
   const node =
-    spec.type === "daemon"
-      ? slot
-      : (data.find(({ row }) => row.driver !== "shared")?.row.node ?? homeOf(world, spec, placements));
-  for (const volume of data) {
-    const detail = volumeObstacle(world, volume, spec, node, now);
-    if (detail !== null) return { reason: "volume", detail };
+    spec.type === "daemon" ? slot : (data.find(({ row }) => !isShared(row.driver))?.row.node ?? homeOf(world, spec, placements));
+  const needs: string[] = [];
+  for (const entry of spec.template.volumes) {
+    const volume = world.get(volumes, volumeIdOf(id, slot, entry));
+    const detail =
+      claimObstacle(world, { workload: id, slot, spec }, entry) ??
+      (volume === undefined ? null : volumeObstacle(world, volume, spec, node, now));
+    // A change of another workload's volume does not wake this one.
+    const isForeign = (entry.from ?? volume?.row.workload ?? id) !== id;
+    if (detail !== null) return { reason: "volume", detail, ...(isForeign && { until: now + foreignMs }) };
+    if (volume?.row.used === true) needs.push(`volume:${storageKey(entry)}:${volume.id}`);
   }
   const away = spec.template.stay === true && node !== undefined ? homeObstacle(world, name, node, spec.constraints) : null;
   if (away !== null) return away;
@@ -84,7 +93,7 @@ export function vacancyOf(
     slot,
     serial: (last?.row.serial ?? 0) + 1,
     node,
-    needs: data.flatMap((volume) => (volume.row.used ? `volume:${volume.row.driver}:${volume.id}` : [])),
+    needs,
     avoid: node === undefined ? placements.filter(isAvoided).map(({ row }) => row.node) : [],
     replaces: active[0],
     refusals,
@@ -106,12 +115,8 @@ function volumeObstacle(
   now: number,
 ): string | null {
   const { id } = volume;
-  const { node, wanted, driver, promotion, replica } = volume.row;
-  if (wanted === "deleted") return `${id} is being deleted on ${node}`;
-  // A restore can bring back a spec from before the volume was made anew.
-  if (spec.template.volumes.some((asked) => id.endsWith(`.${asked.name}`) && asked.driver !== driver))
-    return `${id} has the driver ${driver}, and the spec names another`;
-  if (driver === "shared") return null;
+  const { node, driver, promotion, replica } = volume.row;
+  if (isShared(driver)) return null;
   if (promotion !== null) return `the replica of ${id} is being promoted on ${replica?.node}`;
   const candidate = candidateOf(world, node);
   const why = candidate === undefined ? "gone" : ineligibility(candidate, spec.constraints);

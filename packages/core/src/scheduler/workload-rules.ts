@@ -24,6 +24,7 @@ import { allows, isRemoved, type Step } from "../workload/transitions.ts";
 import { instancesOf, type Workload } from "./instances.ts";
 import { planOf } from "./plan.ts";
 import { visibleWorkload } from "./visibility.ts";
+import { readerRefusal, volumesRefusal } from "./volume-claims.ts";
 
 const nothing: Decision = { events: [] };
 const workloadsMax = 100_000;
@@ -87,7 +88,7 @@ export const workloadRules = [
           `workload ${id} has volumes`,
           `to delete their data too: aether workload remove ${id} --purge --volumes`,
         );
-      return step(workload, events.WorkloadPurgeOrdered);
+      return readerRefusal(world, world.by(volumes, "workload", id)) ?? step(workload, events.WorkloadPurgeOrdered);
     }),
   ),
   commands.ReconcileWorkload.decidedBy((world, { id }, { at }) => {
@@ -129,16 +130,7 @@ function refusalOf(world: World, actor: Identity, id: string, spec: WorkloadSpec
   const missing = artifactsOf(spec.template).find(({ digest }) => tagsFor(actor, world.get(artifacts, digest)?.row).length === 0);
   if (missing !== undefined)
     return reject("not_found", `there is no artifact ${missing.digest}`, "aether artifact upload FILE adds one");
-  for (const volume of world.by(volumes, "workload", id)) {
-    const asked = spec.template.volumes.find(({ name }) => volume.id.endsWith(`.${name}`));
-    if (asked !== undefined && (asked.sizeBytes !== volume.row.sizeBytes || asked.driver !== volume.row.driver))
-      return reject(
-        "conflict",
-        `volume ${volume.id} exists, and its size and driver cannot change`,
-        "add a volume of another name, and copy the data",
-      );
-  }
-  return null;
+  return volumesRefusal(world, id, spec);
 }
 
 function withWorkload<C extends Command>(

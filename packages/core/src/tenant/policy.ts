@@ -31,9 +31,10 @@ export const execRefusal = (world: World, caller: Pick<Identity, "name">, placem
     return template === undefined ? ["an instance that has ended"] : isolationFaults(policy, template);
   });
 
-const isolationFaults = ({ kinds }: Policy, { kind, mounts, user }: Template): readonly string[] => [
+const isolationFaults = ({ kinds }: Policy, { kind, mounts, user, volumes }: Template): readonly string[] => [
   ...(kinds.includes(kind) ? [] : [`the kind ${kind}`]),
   ...(mounts.length === 0 ? [] : ["mounts of a node's folders"]),
+  ...(volumes.some(({ driver }) => driver === "nfs") ? ["a volume that names an NFS server"] : []),
   ...(kind === "process" && user !== undefined ? ["a process that names its user"] : []),
 ];
 

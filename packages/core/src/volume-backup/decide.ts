@@ -7,11 +7,10 @@ import { sees } from "../kernel/tenancy.ts";
 import { isNewer } from "../kernel/view.ts";
 import type { World } from "../kernel/world.ts";
 import { actorRefusal } from "../operator/decide.ts";
-import { workloadOf } from "../placement/state.ts";
 import { candidateOf, mismatch } from "../scheduler/eligibility.ts";
 import { instancesOf, type Workload } from "../scheduler/instances.ts";
 import { accountOf, quotaExcess } from "../scheduler/ledger.ts";
-import { answers } from "../scheduler/replicas.ts";
+import { answers, workloadOfVolume } from "../scheduler/replicas.ts";
 import { visibleWorkload } from "../scheduler/visibility.ts";
 import * as commands from "../volume-job/commands.ts";
 import { VolumeJobCancelOrdered, VolumeJobEnded, VolumeJobProgressed, VolumeJobStaged } from "../volume-job/events.ts";
@@ -22,6 +21,7 @@ import { VolumeReplicaDropped } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
 import { award, dispatchOf } from "./dispatch.ts";
 import * as events from "./events.ts";
+import { isShared } from "../workload-spec/storage.ts";
 import { cancellation, jobId, jobsOf, request, reviewVolume } from "./review.ts";
 import { declarationOf, needsData, policyOf, snapshotsOf, usesRepository } from "./target.ts";
 
@@ -35,7 +35,7 @@ export const noJob = (id: string): Rejection => reject("not_found", `there is no
 
 export const volumeJobRules = [
   commands.RequestVolumeJob.decidedBy((world, { id, task }, context) => {
-    const workload = visibleWorkload(world, context.actor, workloadOf(id));
+    const workload = visibleWorkload(world, context.actor, workloadOfVolume(world, id));
     if (workload === undefined) return noVolume(id);
     const refusal = actorRefusal(world, context) ?? taskRefusal(world, workload, id, task);
     if (refusal !== null) return refusal;
@@ -155,7 +155,7 @@ function ending(world: World, { id, row }: VolumeJob, outcome: Outcome, bits: st
     const all = [...known, ...(snapshot ? [{ ...snapshot, at, scheduled: dueAt !== null }] : [])];
     const present = all.filter(({ name }) => snapshots.includes(name)).slice(-snapshotsMax);
     news.push(
-      events.VolumeSnapshotsListed.of(volume, { node: order?.driver === "shared" ? null : row.node, snapshots: present }),
+      events.VolumeSnapshotsListed.of(volume, { node: isShared(order?.driver ?? "") ? null : row.node, snapshots: present }),
     );
   }
   if (location === undefined) return news;

@@ -9,13 +9,14 @@ import type { World } from "../kernel/world.ts";
 import { rulesOf } from "../pool/state.ts";
 import { candidateOf, ineligibility } from "../scheduler/eligibility.ts";
 import { accountOf } from "../scheduler/ledger.ts";
-import { answers, specOfVolume } from "../scheduler/replicas.ts";
+import { answers, specOfVolume, workloadOfVolume } from "../scheduler/replicas.ts";
 import { VolumeJobDelayed, VolumeJobOrdered } from "../volume-job/events.ts";
 import { faultCharsMax } from "../volume-job/limits.ts";
 import { parentOf, replacesData, volumeJobs, type VolumeJob } from "../volume-job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { backendOf } from "../workload-spec/backup.ts";
 import { needsOf } from "../workload-spec/needs.ts";
+import { isOnNodeDisk, isShared, storageOf } from "../workload-spec/storage.ts";
 import { catalogOf } from "./state.ts";
 import { declarationOf, isBeingDeletedOn, needsData, policyOf, snapshotsOf } from "./target.ts";
 
@@ -55,8 +56,8 @@ const isTooOld = (world: World, node: string): boolean =>
 /** An instance needs all its volumes on one node. */
 const nodeOfSiblings = (world: World, volume: string): string | undefined =>
   world
-    .by(volumes, "workload", volume.split(".", 1).join())
-    .find(({ id, row }) => parentOf(id) === parentOf(volume) && row.driver !== "shared" && answers(world, row.node))?.row.node;
+    .by(volumes, "workload", workloadOfVolume(world, volume))
+    .find(({ id, row }) => parentOf(id) === parentOf(volume) && !isShared(row.driver) && answers(world, row.node))?.row.node;
 
 function mayInit(world: World, volume: string): boolean {
   const { location, backups } = catalogOf(world, volume);
@@ -71,14 +72,14 @@ function initialiserOf(world: World, volume: string): VolumeJob | undefined {
 }
 
 export function orderOn(world: World, { id, row: { volume, task, dueAt } }: VolumeJob, node: string): DomainEvent {
-  const { driver = "folder", sizeBytes = 0 } = world.get(volumes, volume)?.row ?? declarationOf(world, volume) ?? {};
+  const known = world.get(volumes, volume)?.row ?? declarationOf(world, volume) ?? { driver: "folder", sizeBytes: 0 };
   const policy = policyOf(world, volume, task);
   const scheduled = task.kind === "snapshot" && dueAt !== null ? snapshotsOf(world, volume).filter((each) => each.scheduled) : [];
   const terms = {
     node,
     incarnation: candidateOf(world, node)?.incarnation ?? 0,
-    driver,
-    sizeBytes,
+    ...storageOf(known),
+    sizeBytes: known.sizeBytes,
     machine: specOfVolume(world, volume)?.template.kind === "vm",
     policy,
     cluster: theCluster(world)?.row.clusterId ?? "",
@@ -94,7 +95,7 @@ export function requestOf(world: World, { row: { volume, task } }: VolumeJob): {
   const declared = task.kind === "restore" ? declarationOf(world, volume) : undefined;
   const backend = repository && backendOf(repository);
   return {
-    reservation: { ...noReservation, diskBytes: declared === undefined || declared.driver === "shared" ? 0 : declared.sizeBytes },
+    reservation: { ...noReservation, diskBytes: declared === undefined || !isOnNodeDisk(declared) ? 0 : declared.sizeBytes },
     needs: [
       "program:restic",
       ...(backend === "sftp" ? ["program:ssh"] : backend === "folder" ? [`folder:${repository?.location}/keys`] : []),

@@ -4,13 +4,12 @@ import { currentGeneration, isSettled } from "../generation/state.ts";
 import { isSameJson } from "../kernel/canonical-json.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
-import { workloadOf } from "../placement/state.ts";
 import { candidateOf } from "../scheduler/eligibility.ts";
-import { answers, userOfVolume } from "../scheduler/replicas.ts";
+import { answers, userOfVolume, workloadOfVolume } from "../scheduler/replicas.ts";
 import * as jobEvents from "../volume-job/events.ts";
 import type { JobTask } from "../volume-job/shapes.ts";
 import { isOpen, volumeJobs, type VolumeJob } from "../volume-job/state.ts";
-import { VolumeBound, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
+import { VolumeBound, VolumeLocated, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
 import { nextDueTime } from "../workload-spec/schedule.ts";
 import { workloads } from "../workload/state.ts";
@@ -74,7 +73,7 @@ function nodeFault(world: World, { row: { order, state } }: VolumeJob): string |
 }
 
 function volumeFault(world: World, { row: { volume, task, requested, order } }: VolumeJob): string | null {
-  const [row, workload] = [world.get(volumes, volume)?.row, world.get(workloads, workloadOf(volume))?.row];
+  const [row, workload] = [world.get(volumes, volume)?.row, world.get(workloads, workloadOfVolume(world, volume))?.row];
   if (!isOfWorkload(world, volume, requested.index) || workload?.wanted === "purged") return "its workload is purged";
   if (order === null && usesRepository(task) && policyOf(world, volume, task).repository === undefined)
     return "its workload has no repository any more";
@@ -105,9 +104,10 @@ export function swapObstacle(world: World, { row: { volume, node } }: VolumeJob)
 /** The node becomes the primary first, so that it never holds restored data that its view tells it to set aside. */
 function swap(world: World, { id, row: { volume, tenant, order } }: VolumeJob): Events {
   if (order === null) return [];
-  const [row, { node, driver, sizeBytes }] = [world.get(volumes, volume)?.row, order];
+  const [row, { node, driver, sizeBytes, location, options }] = [world.get(volumes, volume)?.row, order];
   return [
     ...(row === undefined ? [VolumeBound.of(volume, { node, driver, sizeBytes, tenant })] : []),
+    ...(row === undefined && location !== undefined ? [VolumeLocated.of(volume, { location, ...(options && { options }) })] : []),
     ...(row?.replica == null ? [] : [VolumeReplicaDropped.of(volume, { unwanted: false })]),
     VolumeRestored.of(volume, { node }),
     jobEvents.VolumeJobSwapOrdered.of(id, { generation: currentGeneration(world)?.generation ?? 1 }),
@@ -146,7 +146,7 @@ function advanceSchedule(world: World, volume: string, kind: "backup" | "snapsho
 }
 
 function scheduleOf(world: World, volume: string, kind: "backup" | "snapshot") {
-  const [row, workload] = [world.get(volumes, volume)?.row, world.get(workloads, workloadOf(volume))?.row];
+  const [row, workload] = [world.get(volumes, volume)?.row, world.get(workloads, workloadOfVolume(world, volume))?.row];
   const [policy, name] = [workload?.spec.backup, declarationOf(world, volume)?.name];
   if (workload === undefined || isRemoved(workload.wanted) || row?.wanted !== "kept" || !row.used) return undefined;
   if (name === undefined || policy?.volumes?.includes(name) === false) return undefined;
@@ -154,4 +154,8 @@ function scheduleOf(world: World, volume: string, kind: "backup" | "snapshot") {
 }
 
 export const request = (world: World, id: string, task: JobTask, dueAt: number | null = null): DomainEvent =>
-  jobEvents.VolumeJobRequested.of(id, { task, tenant: world.get(workloads, workloadOf(id))?.row.spec.tenant ?? null, dueAt });
+  jobEvents.VolumeJobRequested.of(id, {
+    task,
+    tenant: world.get(workloads, workloadOfVolume(world, id))?.row.spec.tenant ?? null,
+    dueAt,
+  });

@@ -2,7 +2,7 @@ import * as Schema from "effect/Schema";
 import { consistency, Count, listQuery, named, nextPage, Written } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
 import { sees } from "../kernel/tenancy.ts";
-import { workloadOf } from "../placement/state.ts";
+import { workloadOfVolume } from "../scheduler/replicas.ts";
 import { visibleWorkload } from "../scheduler/visibility.ts";
 import { CancelVolumeJob, RequestVolumeJob } from "../volume-job/commands.ts";
 import { JobTask } from "../volume-job/shapes.ts";
@@ -30,7 +30,7 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
       name: "volumes",
       tables: [volumes, catalogs],
       show: (_rows, id, { caller }, world): CatalogShown | undefined => {
-        const shown = visibleWorkload(world, caller, workloadOf(id)) && showCatalog(world, id);
+        const shown = visibleWorkload(world, caller, workloadOfVolume(world, id)) && showCatalog(world, id);
         return shown && { ...shown, backups: shown.backups.slice(-1) };
       },
     },
@@ -44,7 +44,7 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
     query: consistency,
     success: CatalogShown,
     read: (world, { params: { id }, caller }) =>
-      visibleWorkload(world, caller, workloadOf(id)) && (world.get(volumes, id) ?? declarationOf(world, id))
+      visibleWorkload(world, caller, workloadOfVolume(world, id)) && (world.get(volumes, id) ?? declarationOf(world, id))
         ? showCatalog(world, id)
         : noVolume(id),
   }),

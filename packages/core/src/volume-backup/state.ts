@@ -1,6 +1,7 @@
 /** A volume's catalog: the backups and snapshots that the cluster knows of, and the next due times. Its id is the volume's. */
 import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Table, World } from "../kernel/world.ts";
+import { workloadOfVolume } from "../scheduler/replicas.ts";
 import { backupsListedMax } from "../volume-job/limits.ts";
 import type { Backup, Snapshot } from "../volume-job/shapes.ts";
 import { workloads } from "../workload/state.ts";
@@ -38,7 +39,7 @@ export const catalogs: Table<CatalogRow, "workload"> = {
 
 /** A purged workload's name may go to another tenant before its rows are forgotten. */
 export const isOfWorkload = (world: World, id: string, index: number): boolean =>
-  index >= (world.get(workloads, id.split(".", 1).join())?.row.created ?? Infinity);
+  index >= (world.get(workloads, workloadOfVolume(world, id))?.row.created ?? Infinity);
 
 export function catalogOf(world: World, volume: string): CatalogRow {
   const row = world.get(catalogs, volume)?.row;

@@ -1,13 +1,13 @@
 /** What the rows say of a job's volume: its declaration, its policy and its snapshots. */
 import type { World } from "../kernel/world.ts";
-import { specOfVolume } from "../scheduler/replicas.ts";
+import { entryOfVolume, specOfVolume } from "../scheduler/replicas.ts";
 import type { JobTask, Snapshot } from "../volume-job/shapes.ts";
 import { volumes } from "../volume/state.ts";
 import { defaultBackupPolicy, type BackupPolicy } from "../workload-spec/backup.ts";
+import { isShared } from "../workload-spec/storage.ts";
 import { catalogOf } from "./state.ts";
 
-export const declarationOf = (world: World, volume: string) =>
-  specOfVolume(world, volume)?.template.volumes.find(({ name }) => volume.endsWith(`.${name}`));
+export const declarationOf = entryOfVolume;
 
 export const usesRepository = ({ kind }: JobTask): boolean => ["backup", "verify", "list", "restore"].includes(kind);
 /** The others need only the repository, so any node can do them. */
@@ -30,5 +30,5 @@ export function snapshotsOf(world: World, volume: string): readonly Snapshot[] {
 /** The deletion would also take what is being restored there. */
 export function isBeingDeletedOn(world: World, volume: string, node: string): boolean {
   const row = world.get(volumes, volume)?.row;
-  return row?.wanted === "deleted" && (row.node === node || row.driver === "shared");
+  return row?.wanted === "deleted" && (row.node === node || isShared(row.driver));
 }

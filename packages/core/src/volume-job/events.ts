@@ -3,7 +3,7 @@ import { Stamp } from "../agent/events.ts";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
 import { Index, listOf, NodeName, text, Timestamp } from "../kernel/fields.ts";
 import { BackupPolicy } from "../workload-spec/backup.ts";
-import { Bytes, Name, VolumeDriver } from "../workload-spec/spec.ts";
+import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation } from "../workload-spec/spec.ts";
 import { snapshotsMax } from "./limits.ts";
 import { Fault, JobTask, Outcome, Progress, SnapshotName } from "./shapes.ts";
 
@@ -14,6 +14,8 @@ export const Terms = Schema.Struct({
   node: NodeName,
   incarnation: Index,
   driver: VolumeDriver,
+  location: Schema.optionalKey(VolumeLocation),
+  options: Schema.optionalKey(MountOptions),
   sizeBytes: Bytes,
   machine: Schema.Boolean,
   policy: BackupPolicy,

@@ -3,7 +3,17 @@ import * as Schema from "effect/Schema";
 import { GroupName, LabelKey } from "../agent-token/profile.ts";
 import { NodeName } from "../kernel/fields.ts";
 import { backupSection } from "./backup-section.ts";
-import { Kind, replicasMax, SecretReaction, Template, VolumeDriver, WorkloadType } from "../workload-spec/spec.ts";
+import {
+  Kind,
+  MountOptions,
+  replicasMax,
+  SecretReaction,
+  Template,
+  VolumeDriver,
+  VolumeLocation,
+  VolumeSource,
+  WorkloadType,
+} from "../workload-spec/spec.ts";
 import * as is from "./values.ts";
 
 export interface Key<A = unknown> extends is.Value<A> {
@@ -125,8 +135,39 @@ export const sections = {
     keys: {
       name: key(is.name, '"data"', null, "Another name is another volume."),
       path: key(is.path, '"data"', null, `${inside} A machine's volume at / is its root disk.`),
-      size: key(is.size(1), '"1GiB"', null, "Reserved on the node."),
-      driver: key(is.oneOf(VolumeDriver), '"zfs"', '`"folder"`', "Where it is kept. A `shared` one moves with its instance."),
+      size: key(is.size(1), '"1GiB"', null, "Reserved on the node. It can grow."),
+      driver: key(
+        is.oneOf(VolumeDriver),
+        '"zfs"',
+        '`"folder"`',
+        "Where it is kept. One that is `shared` or `nfs` moves with its instance.",
+      ),
+      location: key(
+        is.value(VolumeLocation, "an absolute path or SERVER:/EXPORT, without spaces"),
+        '"/mnt/ssd"',
+        "the agent's data folder",
+        "For `folder` and `qcow2`, a folder of the node. For `nfs`, SERVER:/EXPORT.",
+      ),
+      options: key(
+        is.value(MountOptions, "mount options, with commas between them"),
+        '"vers=4.2"',
+        "none",
+        "For `nfs`: see nfs(5).",
+      ),
+      from: key(
+        is.value(VolumeSource, "NAME or NAME.SLOT"),
+        '"db"',
+        "the workload's name",
+        "What its id begins with: a renamed workload or a reader finds the data by it.",
+      ),
+      access: key(
+        is.oneOf(Schema.Literals(["read-write", "read-only"])),
+        '"read-only"',
+        '`"read-write"`',
+        "A volume has one writer at a time.",
+      ),
+      owner: key(is.user, '"postgres"', "the instance's user", "Who owns its top folder."),
+      mode: key(is.mode, '"750"', "left as it is", "The permissions of its top folder."),
       replicate_every: key(
         is.duration(1_000),
         '"5m"',

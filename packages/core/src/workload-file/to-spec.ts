@@ -137,5 +137,14 @@ function volumeOf(entry: NonNullable<WorkloadFile["volumes"]>[number]): Template
   const { name = "", path = "", size = 0, driver = "folder" } = entry;
   const asked = given({ everyMs: entry.replicate_every, maxLossMs: entry.max_loss, maxPauseMs: entry.max_pause });
   const replication = { everyMs: 300_000, maxPauseMs: 5_000, ...asked };
-  return { name, path, sizeBytes: size, driver, ...(Object.keys(asked).length > 0 && { replication }) };
+  const { location, options, from, owner, mode, access } = entry;
+  return {
+    name,
+    path,
+    sizeBytes: size,
+    driver,
+    ...(Object.keys(asked).length > 0 && { replication }),
+    ...given({ location, options, from, owner, mode }),
+    ...(access === "read-only" && { readOnly: true }),
+  };
 }

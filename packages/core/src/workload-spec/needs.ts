@@ -1,5 +1,7 @@
 /** What a template asks of a node besides room. The node checks each before it bids (docs/internals/workloads.md). */
+import { storageKey } from "./storage.ts";
 import type { Template } from "./spec.ts";
+import { hasLevel4Volumes } from "./volume-rules.ts";
 
 export function needsOf(template: Template, tenant: string | undefined): readonly string[] {
   const { kind, user, vm, ports, volumes, mounts } = template;
@@ -9,7 +11,9 @@ export function needsOf(template: Template, tenant: string | undefined): readonl
       ...programsOf(template).map((program) => `program:${program}`),
       ...(kind === "process" && user !== undefined ? [`user:${user}`] : []),
       ...ports.flatMap(({ host, protocol }) => (host === undefined ? [] : [`port:${portKey(host, protocol)}`])),
-      ...volumes.map(({ driver }) => `driver:${driver}`),
+      ...volumes.map((volume) => `driver:${storageKey(volume)}`),
+      ...volumes.flatMap(({ owner }) => (owner === undefined ? [] : `user:${owner}`)),
+      ...(hasLevel4Volumes(template) ? ["volume-settings"] : []),
       ...mounts.map(({ source }) => `folder:${source}`),
       ...(kind === "vm" && mounts.length > 0 ? ["virtiofs"] : []),
       ...secretsOf(template).map((path) => `secret:${tenant === undefined ? "" : `tenants/${tenant}/`}${path}`),

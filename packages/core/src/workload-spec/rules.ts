@@ -1,10 +1,11 @@
 /** The rules of a spec that span fields. The leader checks them, whatever client sent the spec. */
 import { parseSecretReference } from "../config/references.ts";
 import { backupFaults } from "./backup-rules.ts";
-import { isPortable, needsLease } from "./lease.ts";
+import { needsLease } from "./lease.ts";
 import { needsOf, portKey } from "./needs.ts";
 import { nextDueTime } from "./schedule.ts";
 import { specBytesMax, type Template, type WorkloadSpec } from "./spec.ts";
+import { volumeFaults } from "./volume-rules.ts";
 
 export interface SpecFault {
   /** The field of the stored spec. */
@@ -48,26 +49,6 @@ function* typeFaults({ type, schedule, template, onSecretChange }: WorkloadSpec)
   if (nextDueTime({ cron: schedule.cron, timeZone: "UTC" }, 0) === null) {
     const hint = 'write minute, hour, day, month and weekday, such as "30 2 * * *"';
     yield fault(["schedule"], "the schedule is no cron expression, or never comes due", hint);
-  }
-}
-
-function* volumeFaults({ type, template: { volumes, singleton, stay } }: WorkloadSpec): Faults {
-  for (const [at, volume] of volumes.entries()) {
-    if (!isPortable(volume)) continue;
-    const [path, { driver, replication }] = [["template", "volumes", at], volume];
-    const what = `a ${driver === "shared" ? driver : "replicated"} volume`;
-    if (type === "daemon" || stay === true) yield fault(path, `${what} is for a workload that can move`, "use a plain volume");
-    else if (!singleton) yield fault(["template", "singleton"], `${what} must have one writer`, "write singleton = true");
-    if (replication === undefined) continue;
-    if (driver !== "folder") yield fault([...path, "driver"], "only a folder can be replicated", "leave the driver out");
-    if (volumes.length > 1)
-      yield fault(
-        path,
-        "a replicated volume must be the workload's only one",
-        "use folders in one volume, which are copied together",
-      );
-    if ((replication.maxLossMs ?? Infinity) <= replication.everyMs)
-      yield fault(path, "max_loss is not above the time between two copies", "allow for replicate_every, a copy and a fence");
   }
 }
 

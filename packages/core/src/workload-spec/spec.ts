@@ -20,7 +20,10 @@ export const Digest = matching(/^sha256:[0-9a-f]{64}$/, "sha256: and 64 hex digi
 export const Kind = Schema.Literals(["process", "container", "vm"]);
 export const WorkloadType = Schema.Literals(["service", "daemon", "job"]);
 export const Bytes = between(0, 2 ** 50);
-export const VolumeDriver = Schema.Literals(["folder", "zfs", "lvm", "shared"]);
+export const VolumeDriver = Schema.Literals(["folder", "zfs", "lvm", "shared", "nfs", "qcow2"]);
+export const VolumeLocation = matching(/^[^\s\p{Cc}]{1,512}$/u, "a path or SERVER:/EXPORT, without spaces");
+export const MountOptions = matching(/^[\w.:=,+-]{1,256}$/, "mount options, with commas between them");
+export const VolumeSource = matching(/^[a-z](?:[a-z0-9-]{0,38}[a-z0-9])?(?:\.[a-z0-9-]{1,63})?$/, "NAME or NAME.SLOT");
 /** Without `maxLossMs` only an operator promotes the replica. */
 export const Replication = Schema.Struct({
   everyMs: between(1_000, 86_400_000),
@@ -102,7 +105,20 @@ export const Template = Schema.Struct({
   files: listOf(Schema.Struct({ path: Path, content: text(65_536), mode: between(0, 0o777) }), 64),
   /** Each instance has its own. A machine's volume at "/" is its root disk. */
   volumes: listOf(
-    Schema.Struct({ name: Name, path: Path, sizeBytes: Bytes, driver: VolumeDriver, replication: optional(Replication) }),
+    Schema.Struct({
+      name: Name,
+      path: Path,
+      sizeBytes: Bytes,
+      driver: VolumeDriver,
+      replication: optional(Replication),
+      location: optional(VolumeLocation),
+      options: optional(MountOptions),
+      from: optional(VolumeSource),
+      /** Of its top folder. */
+      owner: optional(User),
+      mode: optional(between(0, 0o777)),
+      readOnly: optional(Schema.Literal(true)),
+    }),
     8,
   ),
   /** Folders of the node, shown in a container or machine. */

@@ -13,10 +13,11 @@ import { isActive, placements, workloadOf } from "@aether/core/placement/state";
 import { pools } from "@aether/core/pool/state";
 import { hasOnlyDaemons } from "@aether/core/scheduler/instances";
 import { planOf } from "@aether/core/scheduler/plan";
+import { workloadOfVolume } from "@aether/core/scheduler/replicas";
 import { secretStores } from "@aether/core/secret-store/state";
 import { secrets } from "@aether/core/secret/state";
 import { tenants } from "@aether/core/tenant/state";
-import { volumeJobs } from "@aether/core/volume-job/state";
+import { parentOf, volumeJobs } from "@aether/core/volume-job/state";
 import { volumes } from "@aether/core/volume/state";
 import { ReconcileWorkload } from "@aether/core/workload/commands";
 import { workloads } from "@aether/core/workload/state";
@@ -99,7 +100,8 @@ class Scheduler implements Reconciler {
     }
     this.#mark([...changed(workloads), ...wakeup.due.flatMap(({ noun, id }) => (noun === workloads.name ? id : []))]);
     const [placed, stored] = [changed(placements), changed(volumes)];
-    this.#mark([...placed, ...stored, ...changed(volumeJobs)].map(workloadOf));
+    this.#mark(placed.map(workloadOf));
+    this.#mark([...stored, ...changed(volumeJobs).map(parentOf)].map((id) => workloadOfVolume(this.#world, id)));
     const freeing = placed.flatMap((id) => this.#world.get(placements, id)?.row ?? []).filter((row) => !isActive(row));
     for (const { node } of freeing) this.#candidates.prefer(node);
     if (freeing.length > 0 || stored.length > 0) this.#queue.capacityChanged();

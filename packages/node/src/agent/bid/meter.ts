@@ -83,8 +83,9 @@ export class Meter {
       const { kind, resources } = task.template;
       if (resources.diskBytes > 0) folders.set(kind === "process" ? workFolderOf(task) : task.folder, resources.diskBytes);
     }
-    for (const [id, { driver, sizeBytes, holders }] of volumesOf(view)) {
-      if (driver === "folder") folders.set(volumeFolder(this.#dataDir, id), sizeBytes);
+    for (const [id, { driver, location, sizeBytes, holders }] of volumesOf(view)) {
+      if (location !== undefined) continue;
+      if (driver === "folder" || driver === "qcow2") folders.set(volumeFolder(this.#dataDir, id), sizeBytes);
       if (holders !== undefined) folders.set(replicaFolder(volumeFolder(this.#dataDir, id)), sizeBytes);
     }
     return folders;

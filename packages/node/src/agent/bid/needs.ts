@@ -2,6 +2,7 @@
 import { stat } from "node:fs/promises";
 import { fetchNeed } from "@aether/core/secret/names";
 import { portKey } from "@aether/core/workload-spec/needs";
+import { parseStorageKey } from "@aether/core/workload-spec/storage";
 import type { AgentClock } from "../ports.ts";
 import { lackOfPort } from "../resources/addresses.ts";
 import type { ReadSecret } from "../resources/secrets.ts";
@@ -83,11 +84,13 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
     case "user":
       return lackOfUser(what);
     case "driver":
-      return (await runtimes.driver(what)).probe();
-    case "volume":
-      return isId(second) && (await (await runtimes.driver(first)).has(second))
+      return (await runtimes.driver(parseStorageKey(what))).probe();
+    case "volume": {
+      const [, key = "", id = ""] = /^(.*):(.*)$/s.exec(what) ?? [];
+      return isId(id) && (await (await runtimes.driver(parseStorageKey(key))).has(id))
         ? null
-        : `the data of volume ${second} is missing`;
+        : `the data of volume ${id} is missing`;
+    }
     case "folder":
       return (await stat(what).catch(() => null))?.isDirectory() === true ? null : `there is no folder ${what}`;
     case "secret":

@@ -2,6 +2,7 @@
 import { chmod, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Assignment } from "@aether/core/placement/assignment";
+import type { Storage } from "@aether/core/workload-spec/storage";
 import { artifactsOf } from "@aether/core/workload-spec/artifacts";
 import { accountOf } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
@@ -109,8 +110,8 @@ export class Resources {
     await this.#s.store.trim(id);
   }
 
-  async deleteVolume(id: string, driver: string): Promise<void> {
-    await deleteVolume(this.#s, id, driver);
+  async deleteVolume(id: string, storage: Storage): Promise<void> {
+    await deleteVolume(this.#s, id, storage);
   }
 
   /** A file with a secret is in memory. */

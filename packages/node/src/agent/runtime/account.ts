@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { quoted } from "@aether/core/text/shell-quote";
 import { textIn } from "../telemetry/reading.ts";
 import { runPath } from "./launcher.ts";
+import { withReadOnlyVolumes } from "./read-only.ts";
 import type { Account, Task } from "./runtime.ts";
 import { systemPath, type Program } from "./shim.ts";
 import { obstacleOf, runTool, ToolError } from "./tool.ts";
@@ -37,21 +38,23 @@ export const volumePathOf = (task: Task, name: string): string =>
 /** Gives the user its folders, and makes their mount points. chown follows no link, and changes the top of a tree last. */
 export async function handOver(task: Task, { uid, gid }: Account, runFolder: string): Promise<void> {
   await chmod(runFolder, 0o711);
-  for (const [folder, mountPoint] of mountsOf(task)) {
+  for (const { folder, mountPoint, isOwned } of mountsOf(task)) {
     await mkdir(mountPoint, { recursive: true });
-    if ((await stat(folder)).uid !== uid) await runTool("chown", ["-hRP", `+${uid}:+${gid}`, "--", `${folder}/`]);
+    if (!(isOwned ?? (await stat(folder)).uid === uid)) await runTool("chown", ["-hRP", `+${uid}:+${gid}`, "--", `${folder}/`]);
   }
 }
 
 /** The variables travel under other names, so that PATH or LD_PRELOAD cannot steer what still runs as root. */
 export function asAccount(task: Task, program: Program): Program {
   const { account, template } = task;
-  if (account === undefined) return program;
+  if (account === undefined) return withReadOnlyVolumes(task, program);
   const variables = Object.entries(program.environment);
   const hasLowPort = template.ports.some(({ host }) => host !== undefined && host < 1_024);
   const capabilities = hasLowPort ? ["--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service"] : [];
   const asRoot = [
-    ...mountsOf(task).map((paths) => `mount -n --bind ${paths.map(quoted).join(" ")}`),
+    ...mountsOf(task).map(
+      ({ folder, mountPoint, readOnly }) => `mount -n --bind ${readOnly ? "-o ro " : ""}${quoted(folder)} ${quoted(mountPoint)}`,
+    ),
     // Only the owner of a pipe or terminal can open it again, as /dev/stdout.
     `if [ -p /proc/self/fd/1 ] || [ -t 1 ]; then chown +${account.uid} /proc/self/fd/1; fi`,
     `exec setpriv ${[...switchOptions(account), ...capabilities].join(" ")} "$@"`,
@@ -70,9 +73,12 @@ export function asAccount(task: Task, program: Program): Program {
 
 const shell = (lines: readonly string[]): readonly string[] => ["/bin/sh", "-ec", lines.join("\n"), "sh"];
 
-const mountsOf = (task: Task): readonly (readonly [string, string])[] => [
-  [workFolderOf(task), homeOf(task)],
-  ...Object.entries(task.volumes).map(([name, { path }]) => [path, volumePathOf(task, name)] as const),
+const mountsOf = (task: Task) => [
+  { folder: workFolderOf(task), mountPoint: homeOf(task), isOwned: undefined, readOnly: false },
+  ...task.template.volumes.map(({ name, readOnly = false }) => {
+    const { path: folder = "", isOwned } = task.volumes[name] ?? {};
+    return { folder, mountPoint: volumePathOf(task, name), isOwned, readOnly };
+  }),
 ];
 
 const switchOptions = ({ name, uid, gid }: Account): readonly string[] => [

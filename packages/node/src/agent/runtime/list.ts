@@ -1,5 +1,6 @@
 /** The runtimes, disk drivers and helpers of this release. Each is loaded when it is first needed. */
-import { folderDriver } from "./disks/folder.ts";
+import type { Storage } from "@aether/core/workload-spec/storage";
+import { driverOf } from "./disks/list.ts";
 import { Launcher } from "./launcher.ts";
 import { ProcessRuntime } from "./process.ts";
 import type { DiskDriver, Runtime, Task } from "./runtime.ts";
@@ -13,15 +14,9 @@ const runtimes: Makers<Runtime> = {
   firecracker: async (dataDir, launcher) => (await import("./vm/firecracker.ts")).firecrackerRuntime(dataDir, launcher),
 };
 
-const drivers: Makers<DiskDriver> = {
-  folder: folderDriver,
-  shared: async () => new (await import("./disks/shared-folder.ts")).SharedDriver(),
-  zfs: async () => new (await import("./disks/zfs.ts")).ZfsDriver(),
-  lvm: async () => new (await import("./disks/lvm.ts")).LvmDriver(),
-};
-
 /** Further needs without an argument. */
 const helpers: Makers<Pick<Runtime, "probe">> = {
+  "volume-settings": () => ({ probe: () => Promise.resolve(null) }),
   virtiofs: async () => ({ probe: (await import("./vm/virtiofs.ts")).probeVirtiofs }),
 };
 
@@ -39,7 +34,8 @@ export class Runtimes {
   }
 
   of = (task: Task): Promise<Runtime> => this.#get(runtimes, runtimeNameOf(task));
-  driver = (name: string): Promise<DiskDriver> => this.#get(drivers, name);
+  /** `storage` is a volume's order, or its entry in a template. */
+  driver = (storage: Storage): Promise<DiskDriver> => driverOf(this.#dataDir, storage);
   probe = async (name: string): Promise<string | null> => (await this.#get({ ...runtimes, ...helpers }, name)).probe();
 
   async #get<T>(makers: Makers<T>, name: string): Promise<T> {

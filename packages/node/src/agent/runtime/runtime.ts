@@ -15,7 +15,7 @@ export interface Task extends Assignment {
   /** Verified read-only files, by digest. They stay while the task does. */
   readonly artifacts: Readonly<Record<string, string>>;
   /** By name. */
-  readonly volumes: Readonly<Record<string, Disk>>;
+  readonly volumes: Readonly<Record<string, AttachedDisk>>;
   /** Of a process that does not run as the agent's user. */
   readonly account?: Account;
 }
@@ -28,6 +28,11 @@ export interface Account {
 }
 
 export type { Disk };
+
+export interface AttachedDisk extends Disk {
+  /** True: the runtime leaves its owner alone. False: it gives it to the instance's user. Absent: it looks, and decides. */
+  readonly isOwned?: boolean;
+}
 
 /** The template's texts with secrets filled in. They go into no command line, log or error, and onto no disk. */
 export interface Inputs {
@@ -99,5 +104,7 @@ export interface DiskDriver extends VolumeContent {
   has(id: string): Promise<boolean>;
   /** Makes the volume if it is not there. A machine prefers a device; in a folder it keeps an image file. */
   attach(id: string, sizeBytes: number, prefer: Disk["type"]): Promise<Disk>;
+  /** A volume that is there, beside its writer. It changes nothing. */
+  attachReader(id: string): Promise<Disk>;
   delete(id: string): Promise<void>;
 }

@@ -5,10 +5,11 @@ import { join } from "node:path";
 import { faultCharsMax, snapshotNamePattern, snapshotsMax } from "@aether/core/volume-job/limits";
 import type { JobReport, Outcome, Progress } from "@aether/core/volume-job/shapes";
 import type { JobOrder } from "@aether/core/volume-job/view";
+import type { Storage } from "@aether/core/workload-spec/storage";
 import type { AgentFolder } from "../folder.ts";
 import type { AgentPorts } from "../ports.ts";
+import { locateVolume } from "../resources/volumes.ts";
 import { claimEpoch } from "../runtime/disks/epoch-mark.ts";
-import { volumeFolder } from "../runtime/disks/folder.ts";
 import { makeRunFolder, runPath } from "../runtime/launcher.ts";
 import { removeTree } from "../runtime/remove-tree.ts";
 import type { DiskDriver, Task } from "../runtime/runtime.ts";
@@ -25,7 +26,7 @@ import { rollBack, snapshot } from "./snapshots.ts";
 
 export interface JobPorts extends Instances, Pick<AgentPorts, "log"> {
   readonly folder: AgentFolder;
-  readonly driver: (name: string) => Promise<DiskDriver>;
+  readonly driver: (storage: Storage) => Promise<DiskDriver>;
   readonly tasks: () => readonly Task[];
   readonly secret: (reference: string, tenant: string | null) => Promise<string>;
   readonly onChange: () => void;
@@ -145,7 +146,7 @@ export class JobRunner {
       signal,
       isResumed: this.#record !== null,
       outcome: {},
-      driver: () => p.driver(order.driver),
+      driver: () => p.driver(order),
       restic: () =>
         Restic.open({
           repository: order.policy.repository ?? { location: "" },
@@ -170,9 +171,9 @@ export class JobRunner {
   async #awaitSwap(signal: AbortSignal): Promise<void> {
     if (this.#order.swap === null) this.#set({ staged: true });
     while (this.#order.swap === null || this.#writer !== undefined) await once(this.#changes, "change", { signal });
-    const { volume, driver, swap } = this.#order;
-    const place = (await (await this.#p.driver(driver)).placeOf?.(volume)) ?? volumeFolder(this.#p.folder.path, volume);
-    await claimEpoch(place, swap);
+    const { volume, swap } = this.#order;
+    const { place, files } = await locateVolume({ runtimes: this.#p, dataDir: this.#p.folder.path }, volume, this.#order);
+    await claimEpoch(place, swap, files);
     signal.throwIfAborted();
   }
 

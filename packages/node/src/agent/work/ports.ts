@@ -61,7 +61,7 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     inputsOf(task: Task): Promise<Inputs>;
     /** Frees all but record, log and volumes. */
     release(id: string): Promise<void>;
-    deleteVolume(id: string, driver: VolumeOrder["driver"]): Promise<void>;
+    deleteVolume(id: string, order: VolumeOrder): Promise<void>;
   };
   /** The simulator has none. */
   readonly secrets?: {

@@ -147,11 +147,11 @@ export class Supervisor implements Work {
     }
   }
 
-  async #deleteVolume(id: string, { driver, index }: VolumeOrder): Promise<void> {
+  async #deleteVolume(id: string, order: VolumeOrder): Promise<void> {
     this.#deletions.set(id, "under-way");
     try {
-      await this.#p.resources.deleteVolume(id, driver);
-      this.#deletions.set(id, index);
+      await this.#p.resources.deleteVolume(id, order);
+      this.#deletions.set(id, order.index);
       this.#p.onChange();
     } catch (error) {
       this.#p.log.warn("volume-not-deleted", { volume: id, why: reasonOf(error) });

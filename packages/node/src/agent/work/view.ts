@@ -1,6 +1,7 @@
 /** What a view says of work. */
 import type { Assignment, PlacementView } from "@aether/core/placement/assignment";
-import { volumeId, type VolumeOrder } from "@aether/core/volume/order";
+import type { VolumeOrder } from "@aether/core/volume/order";
+import { isReader, volumeIdOf } from "@aether/core/workload-spec/storage";
 import type { View } from "../ports.ts";
 
 /** Ids name folders. */
@@ -17,5 +18,6 @@ export const volumesOf = (view: View) => new Map(thingsOf(view, "volume/")) as R
 export const assignmentsOf = (view: View): readonly Assignment[] =>
   [...placementsOf(view).values()].filter((one) => one.wanted !== "ended");
 
+/** Those that it may write to. */
 export const volumeIdsOf = ({ workload, slot, template }: Assignment): readonly string[] =>
-  template.volumes.map(({ name }) => volumeId(workload, slot, name));
+  template.volumes.flatMap((entry) => (isReader(entry) ? [] : volumeIdOf(workload, slot, entry)));

@@ -12,9 +12,9 @@ for folder in bin sbin lib lib64; do ln -s usr/$folder root/$folder; done
 chmod 1777 root/tmp root/var/tmp
 ln -s /run root/var/run
 
-wanted="podman crun netavark slirp4netns uidmap iptables iproute2 lvm2 e2fsprogs zfs-fuse
+wanted="podman crun netavark slirp4netns uidmap iptables iproute2 lvm2 e2fsprogs zfs-fuse nfs-kernel-server findutils
   dash coreutils grep util-linux bsdutils mount libstdc++6"
-unused='perl|^gnupg|^gpg|dirmngr|pinentry|^dpkg|debconf|^passwd|adduser|usrmerge|libpam-|gnutls|ldap|sasl|sqlite|libdb5|lvm2cmd|^tar$'
+unused='perl|python|^ucf|^gnupg|^gpg|dirmngr|pinentry|^dpkg|debconf|^passwd|adduser|usrmerge|libpam-|gnutls|ldap|sasl|sqlite|libdb5|lvm2cmd|^tar$'
 packages=$(apt-get -s -o Dir::State::status=/dev/null -o Dir::Cache::pkgcache= --no-install-recommends install $wanted |
   awk '/^Inst/ { print $2 }' | grep -Ev "$unused")
 kernel=$(apt-cache depends linux-image-cloud-amd64 | sed -n 's/.*Depends: \(linux-image.*\)/\1/p')

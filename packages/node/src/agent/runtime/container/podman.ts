@@ -2,6 +2,7 @@
 import { hash } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { isIPv6 } from "node:net";
+import { isReader } from "@aether/core/workload-spec/storage";
 import { join } from "node:path";
 import type { Limits } from "../cgroups.ts";
 import { runPath } from "../launcher.ts";
@@ -46,10 +47,13 @@ export function taskOptions(task: Task, { files }: Inputs): readonly string[] {
       return `--publish=${host}:${port}:${to ?? port}/${protocol === "udp" ? "udp" : "tcp"}`;
     }),
     ...files.map(({ source, path }) => bind(source, path, "ro=true", "relabel=private", "U=true")),
-    ...volumes.map(({ name, path }) => {
-      const source = task.volumes[name]?.path ?? "";
+    ...volumes.map((volume) => {
+      const { path: source = "", isOwned } = task.volumes[volume.name] ?? {};
+      // A reader must not take the writer's SELinux label away, and NFS has one label for all.
+      const label = isReader(volume) || volume.driver === "nfs" ? [] : ["relabel=private"];
       // U gives it to the image's user. Once it holds data, the container has chosen the owners.
-      return bind(source, path, "relabel=private", ...(isEmpty(source) ? ["U=true"] : []));
+      const owner = (isOwned ?? !isEmpty(source)) ? [] : ["U=true"];
+      return bind(source, volume.path, ...label, ...owner, ...(volume.readOnly ? ["ro=true"] : []));
     }),
     ...mounts.map(({ source, path, readOnly }) => bind(source, path, `ro=${readOnly}`)),
   ];

@@ -1,9 +1,10 @@
-/** A machine's root disk and volumes. A volume that holds data is never written again. */
-import { existsSync } from "node:fs";
-import { appendFile, open, rename, rm, stat, truncate } from "node:fs/promises";
-import { join } from "node:path";
+/** A machine's root disk and volumes. A volume that holds data only grows. Child processes touch it: it may be on a file server. */
+import { stat, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { isFile, move } from "../disks/folder-content.ts";
+import { growImage, imageIn, monitorNoteIn, type MonitorNote } from "../disks/qcow2.ts";
 import type { Task } from "../runtime.ts";
-import { runTool } from "../tool.ts";
+import { runTool, tolerate } from "../tool.ts";
 import { artifactPath, MiB } from "./hardware.ts";
 
 export interface DiskFile {
@@ -30,7 +31,8 @@ const volumesOf = ({ template, volumes }: Task) =>
     return {
       ...volume,
       isDevice: disk.type === "device",
-      file: disk.type === "device" ? disk.path : join(disk.path, "disk.raw"),
+      file: disk.type === "device" ? disk.path : volume.driver === "qcow2" ? imageIn(disk.path) : join(disk.path, "disk.raw"),
+      format: volume.driver === "qcow2" ? ("qcow2" as const) : ("raw" as const),
     };
   });
 const rootVolume = (task: Task) => volumesOf(task).find(({ path }) => path === "/");
@@ -41,17 +43,37 @@ export const scratchDisk = (task: Task): string => join(task.folder, "root.disk"
 export function rootDisk(task: Task): DiskFile | null {
   if (task.template.image === undefined) return null;
   const volume = rootVolume(task);
-  if (volume !== undefined) return { file: volume.file, format: "raw" };
+  if (volume !== undefined) return { file: volume.file, format: volume.format };
   return { file: scratchDisk(task), format: task.template.vm?.engine === "firecracker" ? "raw" : "qcow2" };
 }
 
 export async function prepareDisks(task: Task, signal: AbortSignal): Promise<void> {
   await prepareRoot(task, signal);
-  for (const { file, isDevice, sizeBytes } of dataDisks(task)) {
-    if (!(await isBlank(file))) continue;
-    if (!isDevice) await appendFile(file, "", { mode: 0o600 }).then(() => truncate(file, sizeBytes));
-    await runTool("mke2fs", ["-q", "-F", "-t", "ext4", file], { signal, timeout: 0 });
-  }
+  for (const disk of dataDisks(task)) if (await isBlank(disk)) await format(disk, signal);
+  for (const disk of volumesOf(task)) if (!disk.isDevice) await grow(disk, disk.sizeBytes);
+}
+
+/** Tells the driver of qcow2 volumes where to ask for a snapshot. The devices are those of the command line. */
+export async function noteMonitor(task: Task, runFolder: string): Promise<void> {
+  const disks = [[rootVolume(task), "root"] as const, ...dataDisks(task).map((disk, at) => [disk, `volume${at}`] as const)];
+  for (const [disk, device] of disks)
+    if (disk?.format === "qcow2")
+      await writeFile(monitorNoteIn(dirname(disk.file)), JSON.stringify({ runFolder, device } satisfies MonitorNote));
+}
+
+async function format(disk: ReturnType<typeof volumesOf>[number], signal: AbortSignal): Promise<void> {
+  const [raw, unlimited] = [disk.format === "raw" ? disk.file : `${disk.file}.raw`, { signal, timeout: 0 }];
+  if (!disk.isDevice)
+    await runTool("install", ["-m", "600", "/dev/null", raw]).then(() => grow({ file: raw, format: "raw" }, disk.sizeBytes));
+  await runTool("mke2fs", ["-q", "-F", "-t", "ext4", raw], unlimited);
+  if (disk.format === "raw") return;
+  await runTool("qemu-img", ["convert", "-t", "writeback", "-f", "raw", "-O", "qcow2", raw, `${disk.file}.new`], unlimited);
+  await runTool("rm", ["--", raw]);
+  await move(`${disk.file}.new`, disk.file);
+}
+
+async function grow({ file, format: type }: DiskFile, bytes: number): Promise<void> {
+  await (type === "qcow2" ? growImage(file, bytes) : runTool("truncate", ["--size", `>${bytes}`, "--", file]));
 }
 
 async function prepareRoot(task: Task, signal: AbortSignal): Promise<void> {
@@ -62,7 +84,7 @@ async function prepareRoot(task: Task, signal: AbortSignal): Promise<void> {
     return;
   }
   if (!("digest" in named)) throw new Error("a machine cannot boot from a registry: name a raw or qcow2 file as its image");
-  if (volume?.isDevice === true ? !(await isBlank(root.file)) : existsSync(root.file)) return;
+  if (volume?.isDevice === true ? !(await isBlank(root)) : await isFile(root.file)) return;
   const image = await inspectImage(artifactPath(task, named), named.name);
   if (volume !== undefined && image.sizeBytes > volume.sizeBytes)
     throw new Error(
@@ -71,8 +93,8 @@ async function prepareRoot(task: Task, signal: AbortSignal): Promise<void> {
   const sizeBytes = Math.ceil(Math.max(image.sizeBytes, volume?.sizeBytes ?? resources.diskBytes) / MiB) * MiB;
   const draft = `${volume?.isDevice === true ? scratchDisk(task) : root.file}.new`;
   try {
-    if (root.format === "raw")
-      await runTool("qemu-img", ["convert", "-t", "writeback", "-f", image.format, "-O", "raw", image.file, draft], {
+    if (volume !== undefined || root.format === "raw")
+      await runTool("qemu-img", ["convert", "-t", "writeback", "-f", image.format, "-O", root.format, image.file, draft], {
         signal,
         timeout: 0,
       });
@@ -82,10 +104,10 @@ async function prepareRoot(task: Task, signal: AbortSignal): Promise<void> {
         timeout: 0,
       });
     if (volume?.isDevice === true) return await copyToDevice(draft, root.file, signal);
-    if (root.format === "raw") await truncate(draft, sizeBytes);
-    await rename(draft, root.file);
+    await grow({ ...root, file: draft }, sizeBytes);
+    await move(draft, root.file);
   } finally {
-    await rm(draft, { force: true });
+    await runTool("rm", ["-f", "--", draft]);
   }
 }
 
@@ -114,16 +136,26 @@ async function inspectImage(file: string, name: string): Promise<Image> {
 }
 
 /** The UUID in an ext4 superblock. */
-export const fileSystemId = async (file: string): Promise<string> =>
-  (await headOf(file)).toString("hex", 0x468, 0x478).replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+export const fileSystemId = async (disk: DiskFile): Promise<string> =>
+  (await contentHeadOf(disk)).toString("hex", 0x468, 0x478).replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 
-const isBlank = async (file: string): Promise<boolean> => !existsSync(file) || (await headOf(file)).every((byte) => byte === 0);
+/** A qcow2 image gets its name when it is complete. */
+const isBlank = async ({ file, format: type }: DiskFile): Promise<boolean> =>
+  type === "qcow2" ? !(await isFile(file)) : (await headOf(file)).every((byte) => byte === 0);
 
+/** As the machine sees it. */
+async function contentHeadOf({ file, format: type }: DiskFile): Promise<Buffer> {
+  if (type === "raw") return headOf(file);
+  await runTool("qemu-img", ["dd", "-U", "-f", "qcow2", `bs=${headBytes}`, "count=1", `if=${file}`, `of=${file}.head`]);
+  const head = await headOf(`${file}.head`);
+  await runTool("rm", ["--", `${file}.head`]);
+  return head;
+}
+
+/** Zeros where the file is missing or shorter. */
 async function headOf(file: string): Promise<Buffer> {
-  const handle = await open(file);
-  try {
-    return (await handle.read(Buffer.alloc(headBytes), 0, headBytes, 0)).buffer;
-  } finally {
-    await handle.close();
-  }
+  const hex = await runTool("od", ["-An", "-v", "-tx1", `-N${headBytes}`, "--", file]).catch(
+    tolerate(/No such file or directory$/),
+  );
+  return Buffer.concat([Buffer.from((hex ?? "").replaceAll(/\s/g, ""), "hex")], headBytes);
 }

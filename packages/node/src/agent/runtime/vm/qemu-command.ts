@@ -84,7 +84,7 @@ function diskOptions(task: Task): string[] {
   const root = rootDisk(task);
   return [
     root === null ? [] : disk("root", root.file, `format=${root.format},discard=unmap`, ",bootindex=1"),
-    ...dataDisks(task).map(({ file }, at) => disk(`volume${at}`, file, "format=raw,discard=unmap")),
+    ...dataDisks(task).map(({ file, format }, at) => disk(`volume${at}`, file, `format=${format},discard=unmap`)),
     disk("seed", seedFile, "format=raw,readonly=on"),
   ].flat();
 }

@@ -4,6 +4,7 @@ import type { Launcher } from "../launcher.ts";
 import type { Task } from "../runtime.ts";
 import { obstacleOf, runTool } from "../tool.ts";
 import { Channel } from "./channel.ts";
+import { noteMonitor } from "./disks.ts";
 import { kvmWorks } from "./kvm.ts";
 import { MachineRuntime, type Engine, type Plan } from "./machine-runtime.ts";
 import { qemu, qemuCommand, shellPorts } from "./qemu-command.ts";
@@ -32,7 +33,8 @@ export class Qemu implements Engine {
   ping = (runFolder: string, signal: AbortSignal): Promise<unknown> => askMonitor(runFolder, "query-status", signal);
   askToStop = (runFolder: string, signal: AbortSignal): Promise<unknown> => askMonitor(runFolder, "system_powerdown", signal);
 
-  async plan(task: Task, _runFolder: string, tap: string | null): Promise<Plan> {
+  async plan(task: Task, runFolder: string, tap: string | null): Promise<Plan> {
+    await noteMonitor(task, runFolder);
     const hasKvm = await (this.#hasKvm ??= kvmWorks(this.#dataDir).finally(() => (this.#hasKvm = undefined)));
     const cpuKilohertz = 1000 * Number(/^cpu MHz\s*: (\d+)/m.exec(textIn("/proc/cpuinfo"))?.[1] ?? 2400);
     const isIsolated = process.env["AETHER_VM_NETWORK"] === "isolated";

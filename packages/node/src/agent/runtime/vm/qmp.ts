@@ -3,11 +3,11 @@ import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import { Channel } from "./channel.ts";
 
-export async function askMonitor(runFolder: string, command: string, signal: AbortSignal): Promise<unknown> {
+export async function askMonitor(runFolder: string, command: string, signal: AbortSignal, parameters = {}): Promise<unknown> {
   const channel = await Channel.open(join(runFolder, "qmp"), signal);
   try {
     await ask(channel, "qmp_capabilities", {});
-    return await ask(channel, command, {});
+    return await ask(channel, command, parameters);
   } finally {
     channel.socket.destroy();
   }

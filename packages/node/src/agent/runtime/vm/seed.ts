@@ -84,18 +84,21 @@ const write = (file: string, text: string): string => `umask 077; printf %s ${qu
 
 /** Outer folders first. */
 async function mountCommands(task: Task): Promise<string[]> {
-  const volumes = dataDisks(task).map(async ({ path, file }) => ({
-    path,
-    what: `-t ext4 $(findfs UUID=${await fileSystemId(file)})`,
+  const volumes = dataDisks(task).map(async (disk) => ({
+    path: disk.path,
+    what: `-t ext4 $(findfs UUID=${await fileSystemId(disk)})`,
+    // The volume may have grown. Only the guest may touch its file system.
+    after: `\nresize2fs $(findfs UUID=${await fileSystemId(disk)}) >/dev/null 2>&1 || :`,
   }));
   const shares = task.template.mounts.map(({ path, readOnly }, at) => ({
     path,
     what: `-t virtiofs -o ${readOnly ? "ro" : "rw"} mount${at}`,
+    after: "",
   }));
   return [...(await Promise.all(volumes)), ...shares]
-    .map(({ path, what }) => ({ path: posix.resolve("/", path), what }))
+    .map((mount) => ({ ...mount, path: posix.resolve("/", mount.path) }))
     .toSorted((a, b) => a.path.length - b.path.length)
-    .map(({ path, what }) => `mkdir -p ${quoted(path)}\nmount ${what} ${quoted(path)}`);
+    .map(({ path, what, after }) => `mkdir -p ${quoted(path)}\nmount ${what} ${quoted(path)}${after}`);
 }
 
 /** `dmesg -n 1` keeps kernel messages out of the middle of the exit line. */
