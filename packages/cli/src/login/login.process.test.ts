@@ -74,6 +74,8 @@ describe("people who log in at oidc-provider", { timeout: 120_000 }, () => {
     expect(await at("laptop", "settings", "set", "greeting", "1")).toMatchObject(done);
     expect((await at("server", "history", "setting/greeting")).stdout).toMatch(/operator:ann\.muller\+[0-9a-f]{10}\s/);
     expect((await at("server", "operator", "list")).stdout.match(/Ann\.Müller@example\.org/g)).toHaveLength(2);
+    expect((await at("laptop", "cluster", "status")).stdout).toMatch(/^(?![^]*the certificate of)cluster sso/);
+    expect(await at("laptop", "operator", "revoke", "admin")).toMatchObject({ stderr: saying("the last operator") });
   });
 
   it("can neither renew their certificate nor issue another", async () => {
@@ -105,21 +107,24 @@ describe("people who log in at oidc-provider", { timeout: 120_000 }, () => {
   });
 
   it("are revoked on all computers by their account's name", async () => {
+    expect(await admin.run("operator", "revoke", "eve@example.org")).toMatchObject({ code: exit.notFound });
     expect(await admin.run("operator", "revoke", "ann.müller@example.org")).toMatchObject(done);
     expect(await Promise.all(["laptop", "server"].map((one) => at(one, "settings", "list")))).toMatchObject([again, again]);
   });
 
   it("log in while a member is dead, and lose an open stream when the login expires", async () => {
     expect(await admin.json(...settings(...ca, "--lifetime", "6s"))).toMatchObject({ ended: 1 });
-    await admin.killMember("n1");
-    await expect.poll(() => admin.run("oidc", "check"), { timeout: 60_000 }).toMatchObject(done);
-    expect(await logIn("laptop", "ann", "--browser")).toMatchObject(done);
+    const { members } = await admin.json<{ members: { name: string; address: string; role: string }[] }>("cluster", "status");
+    const follower = members.find(({ role }) => role === "follower");
+    await admin.killMember(follower?.name ?? "a follower");
+    expect(await logIn("laptop", "ann", follower?.address ?? "", ...line, "--browser")).toMatchObject(done);
+    line = line.filter((word) => word !== follower?.address);
     expect(await at("laptop", "events", "--follow", "--from", "1")).toMatchObject({ ...again, stdout: saying("LoggedIn") });
     expect(await at("laptop", "settings", "list")).toMatchObject({ ...again, stderr: saying("expired") });
   });
 
   it("are refused when a request is malformed, too large or one of too many", async () => {
-    const ask = askMembers(line.slice(1, 2), line.slice(-1));
+    const ask = askMembers(line.slice(0, 1), line.slice(-1));
     const send = (publicKey: string) => ask("certificate", { publicKey, proof: { deviceCode: "" } }).catch(String);
     expect([await send("none"), await send("x".repeat(20_000))]).toEqual([saying("P-256"), saying("Content-Length")]);
     const answers = await Promise.all(Array.from({ length: 100 }, () => send("none")));

@@ -3,12 +3,13 @@ import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/api/client-paths";
 import { roleText } from "@aether/core/login/grants";
 import { lifetimeMsMax, lifetimeMsMin } from "@aether/core/login/protocol";
-import type { Grant, OidcProvider } from "@aether/core/login/provider";
+import { isSecureUrl, type Grant, type OidcProvider } from "@aether/core/login/provider";
 import type { Finding } from "@aether/core/login/routes";
 import { isPersonRole } from "@aether/core/operator/person";
 import type { Connection } from "../context/connection.ts";
 import { readCredentials } from "../context/credentials.ts";
 import { withFeature } from "../context/with-feature.ts";
+import { changeOperators } from "../operator/record.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { confirmByName } from "../shell/confirm.ts";
 import { counted } from "../shell/counted.ts";
@@ -32,6 +33,8 @@ export const set: Run = async (call, shell) => {
     shell.err(`${findingsText(findings)}\n`);
     if (hasFailed(findings) && !call.switched("force"))
       throw new Failure(exit.rejected, "a check failed, and nothing was changed", "correct it, or save it anyway with --force");
+    // Puts the certificates of bootstrap on record, so that those who log in see them in `operator list`.
+    await changeOperators(connection, shell.home, () => Promise.resolve());
     const options = { body: provider, idempotencyKey: randomUUID() };
     const { index, answer } = await connection.api.call<Changed>("PUT", apiPaths.oidc.set, options);
     const command = await loginLine(connection);
@@ -76,11 +79,14 @@ export const remove: Run = (call, shell) =>
 async function providerOf(call: Invocation): Promise<OidcProvider> {
   const [grants, ca, scopes] = [call.texts("grant").map(grantOf), call.text("ca"), call.texts("scope")];
   if (grants.length === 0) throw usage("--grant is missing, so nobody could log in", "for example --grant operator=platform");
+  const issuer = call.text("issuer") ?? "";
+  if (!isSecureUrl(issuer))
+    throw usage(`--issuer ${JSON.stringify(issuer)} is no https:// URL`, "for example --issuer https://id.example.org");
   const lifetimeMs = call.duration("lifetime") ?? lifetimeMsMax;
   if (lifetimeMs < lifetimeMsMin || lifetimeMs > lifetimeMsMax)
     throw usage("--lifetime is not from 5s to 12h", "for longer access: aether operator add NAME");
   return {
-    issuer: call.text("issuer") ?? "",
+    issuer,
     clientId: call.text("client-id") ?? "",
     ...(ca === undefined ? {} : { ca: await readAuthorities(homePath(ca)) }),
     scopes: scopes.length === 0 ? ["email", "profile", "groups"] : scopes.flatMap((list) => list.match(/[^\s,]+/g) ?? []),

@@ -6,7 +6,7 @@ import type { Written } from "../context/api.ts";
 import { connect, type Connection } from "../context/connection.ts";
 import { checkedQualifiedName } from "../identity/person.ts";
 import type { Run } from "../shell/command.ts";
-import { exit, usage } from "../shell/failure.ts";
+import { exit, Failure, usage } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import { changeOperators, readLogins, readOperators } from "./record.ts";
 
@@ -37,6 +37,9 @@ async function nameOf(given: string, connection: Connection, home: string): Prom
   if (loginIdOf(given) !== undefined) return given;
   const fold = (text: string): string => text.normalize().toLowerCase();
   const names = (await readLogins(connection)).filter(({ account }) => fold(account) === fold(given)).map(({ name }) => name);
+  // A tenant's name has no dot.
+  if (names[0] === undefined && /@.*\./.test(given))
+    throw new Failure(exit.notFound, `${JSON.stringify(given)} is not logged in`, "aether operator list shows who is");
   if (names[0] === undefined) return checkedQualifiedName(given);
   if ((await readOperators(connection, home)).operators.some(({ name }) => name === given)) return given;
   if (new Set(names.map(loginIdOf)).size === 1) return names[0];
