@@ -1,5 +1,5 @@
 /** Certificates that end within a month, for `aether cluster status`. Those that renew do so long before, so each of these needs somebody. */
-import { dayMs } from "@aether/core/operator/person";
+import { dayMs, loginIdOf } from "@aether/core/operator/person";
 import { readFile } from "node:fs/promises";
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { OperatorsAnswer } from "../context/api.ts";
@@ -56,7 +56,7 @@ async function people(connection: Connection, home: string, members: readonly Me
   const rows = await recordAt(connection, members.find(({ answers }) => answers)?.address ?? null);
   const rowOf = new Map(rows.map((row) => [row.name, row]));
   const own = await readPerson(context.certificate);
-  const here = [...(await bootstrapPeople(context, home)), ...(own === null ? [] : [own])];
+  const here = [...(await bootstrapPeople(context, home)), ...(own === null || loginIdOf(own.name) !== undefined ? [] : [own])];
   const all = new Map<string, Expiring>();
   for (const { name, role, issue, until } of [...rows, ...here]) {
     const row = rowOf.get(name);
