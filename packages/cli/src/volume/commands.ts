@@ -1,6 +1,7 @@
 /** `aether volume …`, as data. */
 import type { CommandSpec } from "../shell/command.ts";
 import { allOutputs, detach, tableAndJson, timeout, yes } from "../shell/flags.ts";
+import { volumeArgument, volumeBackupCommands } from "./backup-commands.ts";
 
 export const volumeCommands: readonly CommandSpec[] = [
   {
@@ -14,19 +15,20 @@ export const volumeCommands: readonly CommandSpec[] = [
   },
   {
     path: ["volume", "show"],
-    summary: "Show a volume, its replica and what may be lost",
+    summary: "Show a volume, its replica, its last backup and what may be lost",
     examples: [{ line: "aether volume show db.0.data", about: "" }],
-    args: [{ name: "volume", about: "an id of `aether volume list`" }],
+    args: [volumeArgument],
     flags: [],
     outputs: tableAndJson,
     load: () => import("./show.ts"),
   },
+  ...volumeBackupCommands,
   {
     path: ["volume", "promote"],
     summary: "Go on with the replica of a fenced node's volume",
     about: "It states what is lost, and asks. If the old node returns, it sets its data aside.",
     examples: [{ line: "aether volume promote db.0.data", about: "" }],
-    args: [{ name: "volume", about: "an id of `aether volume list`" }],
+    args: [volumeArgument],
     flags: [yes, detach, timeout("how long to wait for the replica (default 30m)")],
     outputs: tableAndJson,
     load: () => import("./promote.ts"),
@@ -34,10 +36,19 @@ export const volumeCommands: readonly CommandSpec[] = [
   {
     path: ["volume", "remove"],
     summary: "Delete a volume and its data",
-    about: "Its instance must be stopped. It gets an empty volume when it starts again.",
-    examples: [{ line: "aether volume remove web.0.data", about: "" }],
-    args: [{ name: "volume", about: "an id of `aether volume list`" }],
-    flags: [yes, detach, timeout("how long to wait for its node (default 2m)")],
+    about:
+      "Its instance must be stopped. It gets an empty volume when it starts again. Its snapshots go with it, and its backups stay.",
+    examples: [
+      { line: "aether volume remove web.0.data", about: "" },
+      { line: "aether volume remove web.0.data --snapshot before-upgrade", about: "only that snapshot" },
+    ],
+    args: [volumeArgument],
+    flags: [
+      { name: "snapshot", kind: "text", placeholder: "NAME", about: "delete only this snapshot" },
+      yes,
+      detach,
+      timeout("how long to wait for its node (default 2m)"),
+    ],
     outputs: tableAndJson,
     load: () => import("./remove.ts"),
   },

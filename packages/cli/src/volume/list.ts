@@ -1,15 +1,19 @@
 import type { VolumeShown } from "@aether/core/scheduler/shapes";
 import { bytesText } from "@aether/core/text/bytes-text";
 import { spanText } from "@aether/core/text/span-text";
+import type { CatalogShown } from "@aether/core/volume-backup/shapes";
 import { allItems } from "../context/list-items.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
+import { momentText } from "../shell/moment.ts";
 import { printResult } from "../shell/result.ts";
 import { renderTable, type Column } from "../shell/table.ts";
 import { withWorkloads } from "../workload/with-workloads.ts";
 import { stateText, volumesRoute } from "../placement/volumes.ts";
+import { readCatalogs } from "./backup-api.ts";
+import { warningsOf } from "./backup-text.ts";
 
-const columns: readonly Column<VolumeShown>[] = [
+const columns: readonly Column<VolumeShown & { readonly backup: CatalogShown | null }>[] = [
   { title: "ID", cell: ({ id }) => id },
   { title: "NODE", cell: ({ node }) => node },
   { title: "DRIVER", cell: ({ driver }) => driver, spare: 1 },
@@ -21,6 +25,8 @@ const columns: readonly Column<VolumeShown>[] = [
     cell: ({ driver, replication }) =>
       driver === "shared" ? "-" : replication?.lossMs == null ? "all" : spanText(replication.lossMs),
   },
+  { title: "LAST BACKUP", cell: ({ backup }) => backup?.backups.map(({ at }) => momentText(at)).at(-1) ?? "-", spare: 2 },
+  { title: "SNAPSHOTS", cell: ({ backup }) => String(backup?.snapshots.length ?? 0), right: true, wide: true },
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
 ];
 
@@ -28,7 +34,12 @@ const columns: readonly Column<VolumeShown>[] = [
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const name = call.args["workload"];
-    const { index, items } = await allItems(api, volumesRoute, { prefix: name && `${name}.` });
+    const prefix = name && `${name}.`;
+    const [{ index, items: found }, catalogs] = await Promise.all([
+      allItems(api, volumesRoute, { prefix }),
+      readCatalogs(api, prefix),
+    ]);
+    const items = found.map((volume) => ({ ...volume, backup: catalogs.get(volume.id) ?? null }));
     const table = renderTable(columns, items, call.output === "wide", shell.columns).trimEnd();
     printResult(
       call,
@@ -37,5 +48,6 @@ export const run: Run = (call, shell) =>
       items.length === 0 ? `there are no volumes${name === undefined ? "" : ` of ${name}`}` : table,
     );
     for (const { id, replication } of items) if (replication?.fault != null) shell.err(`warning: ${id}: ${replication.fault}\n`);
+    for (const catalog of catalogs.values()) shell.err(warningsOf(catalog));
     return exit.done;
   });

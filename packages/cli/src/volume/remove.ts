@@ -8,15 +8,27 @@ import { printResult } from "../shell/result.ts";
 import { waitFor } from "../shell/wait.ts";
 import { withWorkloads } from "../workload/with-workloads.ts";
 import { readVolume, requireVolume } from "../placement/volumes.ts";
+import { checkedSnapshot, checkedVolume, readCatalogs, runJob, withBackups } from "./backup-api.ts";
+import { removalText } from "./backup-text.ts";
 
 /** `aether volume remove ID`. */
-export const run: Run = (call, shell) =>
+export const run: Run = (call, shell) => (call.text("snapshot") === undefined ? removeVolume : removeSnapshot)(call, shell);
+
+const removeSnapshot = withBackups(async (session) => {
+  const { call, shell } = session;
+  const [id, name] = [checkedVolume(call.arg("volume")), checkedSnapshot(call.text("snapshot") ?? "")];
+  await confirmByName(shell, `this deletes the snapshot ${name} of ${id} for good`, name, call.switched("yes"));
+  await runJob(session, id, { kind: "remove-snapshot", name }, () => `snapshot ${name} of ${id} is deleted`);
+});
+
+const removeVolume: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const id = call.arg("volume");
     const { node, inUse, replication } = await requireVolume(api, id);
     if (inUse) throw new Failure(exit.rejected, `volume ${id} is in use`, `first: aether workload stop ${id.split(".")[0]}`);
     const replica = replication?.node == null ? "" : `, and its replica on ${replication.node},`;
-    await confirmByName(shell, `this deletes the data of ${id} on ${node}${replica} for good`, id, call.switched("yes"));
+    const copies = removalText((await readCatalogs(api, id)).get(id));
+    await confirmByName(shell, `this deletes the data of ${id} on ${node}${replica} for good${copies}`, id, call.switched("yes"));
     const { index } = await api.call<Written>("DELETE", apiPaths.workloads.deleteVolume(id), { idempotencyKey: randomUUID() });
     const deleted = !call.switched("detach");
     const waiting = {

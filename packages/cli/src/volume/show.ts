@@ -8,12 +8,15 @@ import { printResult } from "../shell/result.ts";
 import { factLines } from "../workload/spec-text.ts";
 import { withWorkloads } from "../workload/with-workloads.ts";
 import { lossText, requireVolume, stateText } from "../placement/volumes.ts";
+import { readCatalogs } from "./backup-api.ts";
+import { catalogFacts, warningsOf } from "./backup-text.ts";
 
 /** `aether volume show ID`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const volume = await requireVolume(api, call.arg("volume"));
     const { id, node, driver, sizeBytes, tenant, replication, promoted, leftovers } = volume;
+    const backup = (await readCatalogs(api, id)).get(id) ?? null;
     const facts = factLines({
       volume: id,
       state: stateText(volume),
@@ -23,12 +26,14 @@ export const run: Run = (call, shell) =>
       tenant: tenant ?? "",
       ...(replication && replicationFacts(id, replication)),
       promoted: promoted === null ? "" : `${momentText(promoted.at)} from ${promoted.from}, lacking ${lossText(promoted.lossMs)}`,
+      ...(backup && catalogFacts(backup)),
     });
     const notes = leftovers.flatMap(
       ({ node: other, folders }) =>
         folders?.map((folder) => `set aside on ${other}: ${folder}`) ?? `${other} may still have earlier data`,
     );
-    printResult(call, shell, volume, [facts, ...notes].join("\n").trimEnd());
+    printResult(call, shell, { ...volume, backup }, [facts, ...notes].join("\n").trimEnd());
+    if (backup !== null) shell.err(warningsOf(backup));
     return exit.done;
   });
 

@@ -16,14 +16,14 @@ import * as commands from "../volume-job/commands.ts";
 import { VolumeJobCancelOrdered, VolumeJobEnded, VolumeJobProgressed, VolumeJobStaged } from "../volume-job/events.ts";
 import { snapshotsMax } from "../volume-job/limits.ts";
 import type { JobTask, Outcome } from "../volume-job/shapes.ts";
-import { isOpen, parentOf, replacesData, volumeJobs, type VolumeJob } from "../volume-job/state.ts";
+import { isOpen, parentOf, replacesData, usesRepository, volumeJobs, type VolumeJob } from "../volume-job/state.ts";
 import { VolumeReplicaDropped } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
 import { award, dispatchOf } from "./dispatch.ts";
 import * as events from "./events.ts";
 import { isShared } from "../workload-spec/storage.ts";
 import { cancellation, jobId, jobsOf, request, reviewVolume } from "./review.ts";
-import { declarationOf, needsData, policyOf, snapshotsOf, usesRepository } from "./target.ts";
+import { declarationOf, needsData, policyOf, snapshotsOf } from "./target.ts";
 
 const nothing: Decision = { events: [] };
 const openMax = 16;

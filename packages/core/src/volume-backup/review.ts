@@ -8,8 +8,8 @@ import { candidateOf } from "../scheduler/eligibility.ts";
 import { answers, userOfVolume, workloadOfVolume } from "../scheduler/replicas.ts";
 import * as jobEvents from "../volume-job/events.ts";
 import type { JobTask } from "../volume-job/shapes.ts";
-import { isOpen, volumeJobs, type VolumeJob } from "../volume-job/state.ts";
 import { VolumeBound, VolumeLocated, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
+import { isOpen, usesRepository, volumeJobs, type VolumeJob } from "../volume-job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { nextDueTime } from "../workload-spec/schedule.ts";
 import { workloads } from "../workload/state.ts";
@@ -17,7 +17,7 @@ import { isRemoved } from "../workload/transitions.ts";
 import { dispatchOf, orderOn } from "./dispatch.ts";
 import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
 import { catalogOf, catalogs, isOfWorkload } from "./state.ts";
-import { declarationOf, isBeingDeletedOn, needsData, policyOf, snapshotsOf, usesRepository } from "./target.ts";
+import { declarationOf, isBeingDeletedOn, needsData, policyOf, snapshotsOf } from "./target.ts";
 
 type Events = readonly DomainEvent[];
 

@@ -9,7 +9,6 @@ import { catalogOf } from "./state.ts";
 
 export const declarationOf = entryOfVolume;
 
-export const usesRepository = ({ kind }: JobTask): boolean => ["backup", "verify", "list", "restore"].includes(kind);
 /** The others need only the repository, so any node can do them. */
 export const needsData = ({ kind }: JobTask): boolean => !["verify", "list", "restore"].includes(kind);
 

@@ -30,6 +30,7 @@ export type VolumeJob = Stored<VolumeJobRow>;
 /** A job's volume, or a volume's instance. */
 export const parentOf = (id: string): string => id.slice(0, id.lastIndexOf("."));
 export const isOpen = ({ endedAt }: VolumeJobRow): boolean => endedAt === null;
+export const usesRepository = ({ kind }: JobTask): boolean => ["backup", "verify", "list", "restore"].includes(kind);
 export const replacesData = ({ kind }: JobTask): boolean => kind === "restore" || kind === "rollback";
 
 export const volumeJobs: Table<VolumeJobRow, "workload" | "volume" | "instance" | "open" | "view" | "initialises"> = {

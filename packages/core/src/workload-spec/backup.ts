@@ -1,6 +1,7 @@
 /** How a workload's volumes are backed up. It is no part of the template, so a change restarts nothing (docs/volume-backups.md). */
 import * as Schema from "effect/Schema";
 import { between, listOf, matching, text } from "../kernel/fields.ts";
+import { referencesIn } from "./secrets.ts";
 
 const optional = Schema.optionalKey;
 const Hook = listOf(text(16_384), 256);
@@ -62,8 +63,7 @@ export const backendOf = ({ location }: Repository): "folder" | "sftp" | "s3" =>
   location.startsWith("/") ? "folder" : location.startsWith("s3:") ? "s3" : "sftp";
 
 /** The paths of its secrets, as a node asks for them. */
-export const secretPathsOf = ({ password, accessKey, secretKey, sshKey }: Repository, tenant: string | null): readonly string[] =>
-  [password, accessKey, secretKey, sshKey].flatMap((reference) => {
-    const path = /^\$\{secrets:([^{}@#]+)/.exec(reference ?? "")?.[1];
-    return path === undefined ? [] : `${tenant === null ? "" : `tenants/${tenant}/`}${path}`;
-  });
+export function repositorySecretsOf(policy: BackupPolicy | undefined, tenant: string | null | undefined): readonly string[] {
+  const { password = "", accessKey = "", secretKey = "", sshKey = "" } = policy?.repository ?? {};
+  return [...new Set(referencesIn([password, accessKey, secretKey, sshKey], tenant).map(({ path }) => path))];
+}

@@ -9,6 +9,7 @@ import type { Storage } from "@aether/core/workload-spec/storage";
 import type { AgentFolder } from "../folder.ts";
 import type { AgentPorts } from "../ports.ts";
 import { locateVolume } from "../resources/volumes.ts";
+import type { FetchSecrets } from "../resources/fetch-secrets.ts";
 import { claimEpoch } from "../runtime/disks/epoch-mark.ts";
 import { makeRunFolder, runPath } from "../runtime/launcher.ts";
 import { removeTree } from "../runtime/remove-tree.ts";
@@ -22,13 +23,14 @@ import type { Instances, Job } from "./job.ts";
 import { list, verify } from "./repository.ts";
 import { Restic } from "./restic.ts";
 import { restore } from "./restore.ts";
+import { secretOf } from "./secrets.ts";
 import { rollBack, snapshot } from "./snapshots.ts";
 
 export interface JobPorts extends Instances, Pick<AgentPorts, "log"> {
   readonly folder: AgentFolder;
   readonly driver: (storage: Storage) => Promise<DiskDriver>;
   readonly tasks: () => readonly Task[];
-  readonly secret: (reference: string, tenant: string | null) => Promise<string>;
+  readonly fetchSecrets?: FetchSecrets;
   readonly onChange: () => void;
 }
 
@@ -150,7 +152,8 @@ export class JobRunner {
       restic: () =>
         Restic.open({
           repository: order.policy.repository ?? { location: "" },
-          secret: (reference) => p.secret(reference, order.tenant),
+          secret: (reference) =>
+            secretOf({ dataDir: p.folder.path, fetchSecrets: p.fetchSecrets, tenant: order.tenant, signal }, reference),
           runFolder: makeRunFolder(this.#place),
           cacheFolder: join(p.folder.path, "restic-cache"),
           signal,

@@ -47,16 +47,18 @@ export const consistencyOf = ({ tags }: Stored): Consistency =>
   consistencies.find((each) => each === tags.get("consistency")) ?? "none";
 
 const remedies: readonly (readonly [RegExp, string])[] = [
-  [/wrong password or no key found/, "the password does not open the repository; check the secret that `password` names"],
   [/Host key verification failed/, "the server's key is not `host_key`"],
   [/Permission denied \(/, "the server refuses the user or `ssh_key`"],
   [/no space left on device|disk quota exceeded/i, "a disk is full; make room, and try again"],
 ];
 
 /** Cause and remedy, from the end of restic's standard error. */
-export function faultIn(errors: string): string {
-  const lines = errors.split(/[\r\n]+/).filter((line) => line.trim() !== "");
-  const known = remedies.flatMap(([pattern, remedy]) => lines.flatMap((line) => (pattern.test(line) ? { line, remedy } : [])))[0];
+export function faultIn(errors: string, secrets: readonly string[]): string {
+  if (errors.includes("wrong password or no key found"))
+    return "the password does not open the repository; check the secret that `password` names";
+  const hidden = secrets.reduce((text, secret) => (secret === "" ? text : text.replaceAll(secret, "[secret]")), errors);
+  const lines = hidden.split(/[\r\n]+/).filter((line) => line.trim() !== "");
+  const [known] = remedies.flatMap(([pattern, remedy]) => lines.flatMap((line) => (pattern.test(line) ? { line, remedy } : [])));
   const fatal = lines.findLastIndex((line) => line.startsWith("Fatal: "));
   const last = fatal < 0 ? lines.slice(-2) : lines.slice(Math.max(0, fatal - 1), fatal + 1);
   const words = (known ? known.line : last.join("; ")).replaceAll(/[\s\p{Cc}]+/gu, " ").slice(-350);

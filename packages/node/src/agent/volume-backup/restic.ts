@@ -33,11 +33,16 @@ export interface Call {
 
 export class ResticError extends Error {
   readonly code: number | null;
-  /** The end of its standard error, without secrets. */
-  readonly errors: string;
-  constructor(verb: string, code: number | null, errors: string) {
-    super(`restic ${verb} failed: ${faultIn(errors) || `it ended with ${code ?? "a signal"}`}`);
-    [this.code, this.errors] = [code, errors];
+  readonly #errors: string;
+
+  constructor(verb: string, code: number | null, errors: string, secrets: readonly string[]) {
+    super(`restic ${verb} failed: ${faultIn(errors, secrets) || `it ended with ${code ?? "a signal"}`}`);
+    [this.code, this.#errors] = [code, errors];
+  }
+
+  /** The end of its standard error. Unlike the message, it may hold a secret. */
+  get errors(): string {
+    return this.#errors;
   }
 }
 
@@ -168,10 +173,6 @@ export class Restic {
     signal.throwIfAborted();
     if (unread !== undefined) throw unread;
     if (code === 0) return printed;
-    throw new ResticError(
-      words[0] ?? "",
-      code,
-      this.#secrets.reduce((text, secret) => text.replaceAll(secret, "[secret]"), errors),
-    );
+    throw new ResticError(words[0] ?? "", code, errors, this.#secrets);
   }
 }

@@ -1,0 +1,16 @@
+import { bytesText } from "@aether/core/text/bytes-text";
+import { checkedVolume, runJob, withBackups } from "./backup-api.ts";
+import { consistencyText } from "./backup-text.ts";
+
+/** `aether volume backup ID`. */
+export const run = withBackups(async (session) => {
+  const id = checkedVolume(session.call.arg("volume"));
+  const { outcome } = await runJob(session, id, { kind: "backup" }, ({ outcome: { backup } }) => {
+    const { bytes = 0, addedBytes = 0, consistency = "none" } = backup ?? {};
+    return `backup ${backup?.id} of ${id}: ${bytesText(bytes)}, ${bytesText(addedBytes)} new (${consistencyText[consistency]})`;
+  });
+  if (outcome.backup?.consistency === "none")
+    session.shell.err(
+      'warning: the instance could write meanwhile; a database needs `before` or method = "snapshot" in [backup]\n',
+    );
+});

@@ -1,0 +1,14 @@
+import { checkedSnapshot, checkedVolume, runJob, withBackups } from "./backup-api.ts";
+import { consistencyText } from "./backup-text.ts";
+
+/** `aether volume snapshot ID`. */
+export const run = withBackups(async (session) => {
+  const [id, name] = [checkedVolume(session.call.arg("volume")), session.call.text("name")];
+  await runJob(
+    session,
+    id,
+    { kind: "snapshot", ...(name !== undefined && { name: checkedSnapshot(name) }) },
+    ({ node, outcome: { snapshot } }) =>
+      `snapshot ${snapshot?.name} of ${id} is on ${node} (${consistencyText[snapshot?.consistency ?? "none"]})`,
+  );
+});

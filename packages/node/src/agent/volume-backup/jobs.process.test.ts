@@ -1,0 +1,260 @@
+/** The agent's side of jobs, with the real restic, real servers and real folders. The test stands in for the leader. */
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { JobReport, type JobTask, type Outcome } from "@aether/core/volume-job/shapes";
+import type { JobOrder } from "@aether/core/volume-job/view";
+import { defaultBackupPolicy, type BackupPolicy } from "@aether/core/workload-spec/backup";
+import { templateOf } from "@aether/core/workload-spec/testing/specs";
+import * as Schema from "effect/Schema";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { AgentFolder } from "../folder.ts";
+import type { AgentDisk } from "../host.ts";
+import { claimEpoch } from "../runtime/disks/epoch-mark.ts";
+import { folderDriver } from "../runtime/disks/folder.ts";
+import { execute } from "../runtime/execution.ts";
+import type { Task } from "../runtime/runtime.ts";
+import { VolumeJobs } from "./jobs.ts";
+import { makeQuickRepository } from "./testing/quick-repository.ts";
+import { canRunSshd, makeSshKey, pathOf, startS3, startSshd } from "./testing/servers.ts";
+
+const [volume, password] = ["db.0.data", "planted-pa55word"];
+const patiently = { timeout: 60_000, interval: 10 };
+const sh = (script: string) => ["/bin/sh", "-c", script];
+const restoreOf = ({ backup }: Outcome): JobTask => ({ kind: "restore", from: volume, backup: backup?.id ?? "" });
+
+class Node {
+  readonly folder = fs.mkdtempSync(join(tmpdir(), "aether jobs-"));
+  readonly data = join(this.folder, "volumes", volume);
+  readonly location = join(this.folder, "repository");
+  readonly secrets: Record<string, string> = { password };
+  policy: BackupPolicy = { ...defaultBackupPolicy, repository: { location: this.location, password: "${secrets:password}" } };
+  isRunning = true;
+  order: JobOrder | undefined;
+  #jobs: VolumeJobs | undefined;
+  #count = 0;
+
+  constructor() {
+    fs.mkdirSync(this.data, { recursive: true });
+    this.write("first");
+    makeQuickRepository(this.location, password);
+    onTestFinished(async () => {
+      await this.#jobs?.close();
+      fs.rmSync(this.folder, { recursive: true, force: true });
+    });
+  }
+
+  write = (text: string): void => fs.writeFileSync(join(this.data, "file"), text);
+  read = (path = join(this.data, "file")): string => fs.readFileSync(path, "utf8");
+  restic = (...words: string[]): string => execFileSync("restic", words, { env: this.environment, encoding: "utf8" });
+  count = (): number => fs.readdirSync(join(this.location, "snapshots")).length;
+
+  get environment() {
+    return {
+      PATH: process.env["PATH"],
+      RESTIC_REPOSITORY: this.location,
+      RESTIC_PASSWORD: password,
+      RESTIC_CACHE_DIR: join(this.folder, "c"),
+    };
+  }
+
+  get report(): JobReport | undefined {
+    const state = this.#jobs?.states[`volume-job/${volume}.${this.#count}`];
+    return state && Schema.decodeUnknownSync(JobReport)(state, { onExcessProperty: "error" });
+  }
+
+  /** Starts an agent. One before it is not told, as after SIGKILL. */
+  async start(): Promise<void> {
+    const task = {
+      id: "db.0.1",
+      workload: "db",
+      slot: "0",
+      template: templateOf({ volumes: [{ name: "data", path: "data", sizeBytes: 1, driver: "folder" }] }),
+    };
+    this.#jobs = await VolumeJobs.open({
+      folder: new AgentFolder(this.folder, { writeDurably: fs.promises.writeFile } as unknown as AgentDisk),
+      log: { info: () => undefined, warn: () => undefined },
+      launcher: { locate: () => ({ cgroups: [], mark: "", pid: undefined, start: 0 }) },
+      driver: () => Promise.resolve(folderDriver(this.folder)),
+      tasks: () => (this.isRunning ? [task as Task] : []),
+      exec: (_task, { command }) => execute({ command, environment: process.env, cwd: this.folder }),
+      logFile: () => join(this.folder, "log"),
+      fetchSecrets: (paths) =>
+        Promise.resolve(paths.map((path) => ({ value: Buffer.from(this.secrets[path] ?? "").toString("base64") }))),
+      onChange: () => undefined,
+    });
+    this.change({});
+  }
+
+  change(changes: Partial<JobOrder>): void {
+    this.order &&= { ...this.order, ...changes };
+    const things = this.order && { [`volume-job/${volume}.${this.#count}`]: this.order };
+    const view = { epoch: { generation: 1, index: 1 }, things: things ?? {}, refused: [] };
+    this.#jobs?.obey({ view, settled: true, carries: true, leaseUntil: 0 });
+  }
+
+  async begin(task: JobTask, changes: Partial<JobOrder> = {}): Promise<void> {
+    if (this.#jobs === undefined) await this.start();
+    const terms = { node: "a1", incarnation: 1, driver: "folder", sizeBytes: 1, machine: false, cluster: "c1" } as const;
+    const rest = { mayInit: false, expired: [], index: 1, swap: null, tenant: null, cancelling: false, at: 0 };
+    this.#count += 1;
+    this.order = { ...terms, ...rest, volume, task, policy: this.policy };
+    this.change(changes);
+  }
+
+  async end(): Promise<Outcome> {
+    await expect.poll(() => this.report, patiently).toHaveProperty("outcome");
+    return (this.report as { outcome: Outcome }).outcome;
+  }
+
+  run = (...order: Parameters<Node["begin"]>): Promise<Outcome> => this.begin(...order).then(() => this.end());
+  backup = (changes: Partial<JobOrder> = {}): Promise<Outcome> => this.run({ kind: "backup" }, changes);
+
+  restore(backup: Outcome, changes: Partial<JobOrder> = {}): Promise<Outcome> {
+    this.isRunning = false;
+    return this.run(restoreOf(backup), { swap: { generation: 1, index: 5 }, ...changes });
+  }
+
+  async expectRoundTrip(changes: Partial<JobOrder> = {}): Promise<void> {
+    const backup = await this.backup(changes);
+    expect(backup.fault).toBeUndefined();
+    this.write("second");
+    expect([await this.restore(backup), this.read()]).toEqual([{}, "first"]);
+  }
+}
+
+describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 120_000 }, () => {
+  it("a restore brings owners, modes and links back, and swaps only on the order and without a writer", async () => {
+    const node = new Node();
+    const prepare =
+      "mkdir 'ü x'; ln -s /etc link; ln file hard; chmod 4750 file; chmod 750 .; chown -hR 33:34 . 2>/dev/null; true";
+    const listing = () =>
+      execFileSync("sh", ["-c", "find . -printf '%p %y %m %U:%G %n %l\\n' | sort"], { cwd: node.data, encoding: "utf8" });
+    execFileSync("sh", ["-c", prepare], { cwd: node.data });
+    const [before, backup] = [listing(), await node.backup()];
+    expect(backup.backup?.consistency).toBe("none");
+    node.write("second");
+    await node.begin(restoreOf(backup));
+    await expect.poll(() => node.report, patiently).toEqual({ index: 1, staged: true });
+    node.change({ index: 5, swap: { generation: 1, index: 5 } });
+    node.restic("snapshots");
+    await expect.poll(() => node.report).toEqual({ index: 5, staged: true });
+    expect([node.read(), fs.existsSync(`${node.data}@epoch`)]).toEqual(["second", false]);
+    node.isRunning = false;
+    node.change({});
+    expect([await node.end(), node.read(), listing()]).toEqual([{}, "first", before]);
+  });
+
+  it("an empty volume comes back empty", async () => {
+    const node = new Node();
+    fs.rmSync(join(node.data, "file"));
+    const backup = await node.backup();
+    node.write("second");
+    expect([await node.restore(backup), fs.readdirSync(node.data)]).toEqual([{}, []]);
+  });
+
+  it("a newer epoch, another tenant and a damaged repository leave the data and the old backups as they are", async () => {
+    const node = new Node();
+    const backup = await node.backup();
+    node.write("second");
+    await node.backup();
+    node.secrets["tenants/shop/password"] = password;
+    expect((await node.restore(backup, { tenant: "shop" })).fault).toContain("has no backup");
+    await claimEpoch(node.data, { generation: 1, index: 6 });
+    expect((await node.restore(backup)).fault).toContain("refuses 1.5");
+    for (const pack of fs.globSync("data/*/*", { cwd: node.location }).map((name) => join(node.location, name))) {
+      fs.chmodSync(pack, 0o600);
+      fs.writeFileSync(pack, "rot", { flag: "r+" });
+    }
+    expect((await node.restore(backup, { swap: { generation: 1, index: 7 } })).fault).toContain("restic restore failed");
+    node.policy = { ...node.policy, keep: { last: 1 }, verifyPercent: 100 };
+    expect((await node.run({ kind: "verify", upkeep: true })).fault).toContain("repository contains errors");
+    expect([node.read(), node.count(), fs.existsSync(`${node.data}@scratch`)]).toEqual(["second", 2, false]);
+  });
+
+  it("the rules remove only this cluster's backups of this volume, and a dead process's lock does not stop them", async () => {
+    const node = new Node();
+    const [foreign, , newest] = [await node.backup({ cluster: "c0" }), await node.backup(), await node.backup()];
+    node.restic("backup", "--host", "web.0.data", "--tag", "cluster=c1", node.data);
+    const holder = spawn("restic", ["backup", "--stdin"], { env: node.environment });
+    await expect.poll(() => fs.readdirSync(join(node.location, "locks")).join(), patiently).toMatch(/^\w{64}$/);
+    node.policy = { ...node.policy, keep: { last: 1 } };
+    await node.begin({ kind: "verify", upkeep: true });
+    await expect.poll(() => JSON.stringify(node.report), patiently).toContain("another user's lock");
+    holder.kill("SIGKILL");
+    await once(holder, "exit");
+    expect((await node.end()).backups?.map(({ id }) => id)).toEqual([foreign.backup?.id, newest.backup?.id]);
+    expect((await node.run({ kind: "list", from: volume })).others).toEqual(["web.0.data"]);
+  });
+
+  it("the second hook runs after a failed backup, a failed or slow first hook and a cancellation", async () => {
+    const node = new Node();
+    const hooked = (before: string, more = {}) => ({
+      policy: { ...node.policy, before: sh(before), after: sh("echo >>afters"), ...more },
+    });
+    expect((await node.backup(hooked("echo private; exit 3"))).fault).toMatch(/^the before hook exited with code 3;[^p]*output/);
+    expect(node.read(join(node.folder, "log"))).toContain("private");
+    expect((await node.backup(hooked("sleep 600", { hookTimeoutMs: 700 }))).fault).toContain("raise hook_timeout");
+    await node.begin({ kind: "backup" }, hooked("touch begun; sleep 600"));
+    await expect.poll(() => fs.existsSync(join(node.folder, "begun")), patiently).toBe(true);
+    node.change({ cancelling: true });
+    expect((await node.end()).fault).toBe("it was cancelled");
+    node.secrets["password"] = "wrong";
+    expect((await node.backup(hooked("true"))).fault).toContain("the password does not open the repository");
+    expect([node.read(join(node.folder, "afters")), node.count()]).toEqual(["\n\n\n\n", 0]);
+  });
+
+  it("the next agent makes up for the second hook and leaves one backup; a third one only reports", async () => {
+    const node = new Node();
+    node.policy = {
+      ...node.policy,
+      before: sh("echo before >>hooks"),
+      after: sh("echo after >>hooks; cp -a volume-jobs/. kept"),
+    };
+    await node.backup();
+    // The record as it was during the second hook.
+    fs.cpSync(join(node.folder, "kept"), join(node.folder, "volume-jobs"), { recursive: true });
+    await node.start();
+    const outcome = await node.end();
+    await node.start();
+    expect([await node.end(), outcome.backup?.consistency, node.count()]).toEqual([outcome, "hook", 1]);
+    expect(node.read(join(node.folder, "hooks"))).toBe("before\nafter\nafter\nbefore\nafter\n");
+  });
+
+  it("a repository is made only in a folder that is there, and never in place of one with backups", async () => {
+    const node = new Node();
+    fs.rmSync(node.location, { recursive: true });
+    expect((await node.backup({ mayInit: true })).fault).toContain("this node has no folder");
+    fs.mkdirSync(node.location);
+    expect((await node.backup()).fault).toContain("is gone; mount it");
+    expect((await node.backup({ mayInit: true })).backup?.bytes).toBe(5);
+  });
+
+  it.skipIf(!canRunSshd())("SFTP takes only the named key of the server", async () => {
+    const [node, folder] = [new Node(), fs.mkdtempSync(join(tmpdir(), "aether-sshd-"))];
+    const [user, host, server] = [makeSshKey(join(folder, "user")), makeSshKey(join(folder, "host")), await startSshd(folder)];
+    onTestFinished(() => (server.stop(), fs.rmSync(folder, { recursive: true })));
+    makeQuickRepository(join(folder, "r"), password);
+    node.secrets["key"] = user.secret.trim().replaceAll("\n", "\r\n");
+    const location = `sftp://root@127.0.0.1:${server.port}/${folder}/r`;
+    const repository = { location, password: "${secrets:password}", sshKey: "${secrets:key}", hostKey: user.known };
+    expect((await node.backup({ policy: { ...node.policy, repository } })).fault).toContain("the server's key is not");
+    node.policy = { ...node.policy, repository: { ...repository, hostKey: host.known } };
+    await node.expectRoundTrip();
+  });
+
+  it.skipIf(pathOf("rclone") === undefined)("S3 gets a new repository, and an error repeats no key", async () => {
+    const node = new Node();
+    const server = await startS3(join(node.folder, "s3"), "planted-id", "planted-key");
+    onTestFinished(() => server.stop());
+    const keys = { password: "${secrets:password}", accessKey: "${secrets:id}", secretKey: "${secrets:key}" };
+    node.policy = { ...node.policy, repository: { location: `s3:http://127.0.0.1:${server.port}/bucket/db`, ...keys } };
+    Object.assign(node.secrets, { id: "planted-id", key: "planted-wrong" });
+    const { fault } = await node.backup({ mayInit: true });
+    expect([fault, fault?.includes("planted")]).toEqual([expect.stringContaining("restic backup failed"), false]);
+    node.secrets["key"] = "planted-key";
+    await node.expectRoundTrip({ mayInit: true });
+  });
+});

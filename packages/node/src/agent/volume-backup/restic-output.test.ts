@@ -1,0 +1,42 @@
+import { Backup } from "@aether/core/volume-job/shapes";
+import * as Schema from "effect/Schema";
+import * as fc from "fast-check";
+import { expect, it } from "vitest";
+import { consistencyOf, faultIn, isMissing, storedIn } from "./restic-output.ts";
+
+const id = "b359aec7".repeat(8);
+
+it("orders backups by their moments, whatever zones their nodes had", () => {
+  const times = ["2026-12-25T10:00:00.193415883Z", "2026-12-25T10:30:00+01:00"];
+  const stored = storedIn(JSON.stringify(times.map((time) => ({ id, time, hostname: time, tags: null }))));
+  expect([stored.map(({ host }) => host), storedIn("null")]).toEqual([times.toReversed(), []]);
+});
+
+it("whatever a repository holds, what is listed fits a receipt", () => {
+  const or = (usual: fc.Arbitrary<unknown>) => fc.oneof(usual, usual, fc.jsonValue());
+  const tags = fc.array(or(fc.string().map((text) => `consistency=${text}`)));
+  const entry = fc.record({ id: or(fc.constant(id)), time: or(fc.date()), hostname: or(fc.string()), tags: or(tags) });
+  fc.assert(
+    fc.property(fc.array(or(entry)), (entries) =>
+      storedIn(JSON.stringify(entries)).every((each) =>
+        Schema.is(Backup)({ id: each.id, at: each.at, bytes: null, consistency: consistencyOf(each) }),
+      ),
+    ),
+    { seed: 16, numRuns: 300 },
+  );
+});
+
+it("a fault is one short line without secrets, and names a full disk", () => {
+  expect(faultIn(`${"x".repeat(9_000)}\nFatal: key s3cret\u001B[2J is bad\n`, ["s3cret"])).toMatch(
+    /^x{1,350}; Fatal: key \[secret\] \[2J is bad$/,
+  );
+  expect(faultIn("ignoring error for /a: write /a: no space left on device\nFatal: There were 1 errors\n", [])).toMatch(
+    /^a disk is full/,
+  );
+});
+
+it("a repository that refuses is not missing", () => {
+  const asked = (cause: string) =>
+    isMissing(`Fatal: unable to open config file: ${cause}\nIs there a repository at the following location?`);
+  expect(["Stat: Access Denied.", "Lstat: file does not exist"].map(asked)).toEqual([false, true]);
+});
