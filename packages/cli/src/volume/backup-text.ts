@@ -27,17 +27,17 @@ export function activityText({ state, cancelling, waiting, progress, node, outco
   return `${step} on ${node}${doneBytes > 0 ? `: ${bytesText(doneBytes)}` : ""}${doneBytes > 0 && totalBytes > 0 ? ` of ${bytesText(totalBytes)}` : ""}`;
 }
 
+const dueText = (at: number | null): string => (at === null ? "" : `; the next is due ${momentText(at)}`);
+
 /** For `volume show`. */
 export function catalogFacts(catalog: CatalogShown): Record<string, string> {
   const { repository, backups, snapshots, verified, nextBackupAt, nextSnapshotAt, jobs } = catalog;
   const last = backups.at(-1);
   return {
     repository: repository ?? "",
-    "last backup": last === undefined ? "none" : backupText(last),
+    backup: `${last === undefined ? "none" : backupText(last)}${dueText(nextBackupAt)}`,
     verified: verified === null ? "" : `${momentText(verified.at)}, with ${verified.percent}% of the data`,
-    "next backup": nextBackupAt === null ? "" : momentText(nextBackupAt),
-    snapshots: snapshots.length === 0 ? "" : `${snapshots.length}, the newest ${snapshots.at(-1)?.name}`,
-    "next snapshot": nextSnapshotAt === null ? "" : momentText(nextSnapshotAt),
+    snapshots: `${snapshots.length === 0 ? "none" : `${snapshots.length}, the newest ${snapshots.at(-1)?.name}`}${dueText(nextSnapshotAt)}`,
     jobs: jobs.map((job) => `${job.task.kind} ${job.id} (${activityText(job)})`).join(", "),
   };
 }

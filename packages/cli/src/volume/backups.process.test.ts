@@ -73,7 +73,7 @@ ${more}`;
     expect(existsSync(fileOf("a1", "dump"))).toBe(false);
     await expect
       .poll(() => aether("volume show db.0.data"), patiently)
-      .toMatch(/last backup +\w{8} of .*\nverified .* 10% of the data/);
+      .toMatch(/backup +\w{8} of .*\nverified .* 10% of the data/);
     expect((await aether("volume backups db.0.data")).match(/ (?:backup|snapshot) /g)).toEqual([" snapshot ", " backup "]);
   });
 

@@ -12,6 +12,7 @@ import { instancesOf, type Workload } from "../scheduler/instances.ts";
 import { accountOf, quotaExcess } from "../scheduler/ledger.ts";
 import { answers, workloadOfVolume } from "../scheduler/replicas.ts";
 import { visibleWorkload } from "../scheduler/visibility.ts";
+import { readerRefusal } from "../scheduler/volume-claims.ts";
 import * as commands from "../volume-job/commands.ts";
 import { VolumeJobCancelOrdered, VolumeJobEnded, VolumeJobProgressed, VolumeJobStaged } from "../volume-job/events.ts";
 import { snapshotsMax } from "../volume-job/limits.ts";
@@ -94,6 +95,8 @@ function taskRefusal(world: World, workload: Workload, id: string, task: JobTask
   if (workload.row.wanted === "purged") return reject("conflict", `workload ${workload.id} is being purged`);
   if (usesRepository(task) && policyOf(world, id, task).repository === undefined)
     return reject("conflict", `workload ${workload.id} has no repository`, "add repository and password to [backup] in its file");
+  const readers = replacesData(task) ? readerRefusal(world, [world.get(volumes, id) ?? []].flat()) : null;
+  if (readers !== null) return readers;
   if (task.kind === "restore") return restoreRefusal(world, workload, id, task.node);
   if (!needsData(task)) return null;
   if (row?.wanted !== "kept") return reject("conflict", `volume ${id} is being deleted`);

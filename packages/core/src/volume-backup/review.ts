@@ -6,6 +6,7 @@ import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { candidateOf } from "../scheduler/eligibility.ts";
 import { answers, userOfVolume, workloadOfVolume } from "../scheduler/replicas.ts";
+import { readerRefusal } from "../scheduler/volume-claims.ts";
 import * as jobEvents from "../volume-job/events.ts";
 import type { JobTask } from "../volume-job/shapes.ts";
 import { VolumeBound, VolumeLocated, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
@@ -97,6 +98,8 @@ export function swapObstacle(world: World, { row: { volume, node } }: VolumeJob)
     return answers(world, writer)
       ? `its instance on ${writer} is stopping`
       : `nothing proves that ${writer} has stopped writing; first: aether fence ${writer} --because TEXT`;
+  const read = readerRefusal(world, [world.get(volumes, volume) ?? []].flat());
+  if (read !== null) return `${read.message}; ${read.hint}`;
   if (row?.promotion != null) return `the replica of ${volume} is being promoted`;
   return answers(world, node ?? "") ? null : `${node} does not answer`;
 }

@@ -4,6 +4,7 @@ import type { Table, World } from "../kernel/world.ts";
 import { workloadOfVolume } from "../scheduler/replicas.ts";
 import { backupsListedMax } from "../volume-job/limits.ts";
 import type { Backup, Snapshot } from "../volume-job/shapes.ts";
+import { volumes } from "../volume/state.ts";
 import { workloads } from "../workload/state.ts";
 import type { Next, VolumeBackupEvent } from "./events.ts";
 
@@ -37,8 +38,9 @@ export const catalogs: Table<CatalogRow, "workload"> = {
     backup === null && snapshot === null ? null : Math.min(backup?.at ?? Infinity, snapshot?.at ?? Infinity),
 };
 
-/** A purged workload's name may go to another tenant before its rows are forgotten. */
+/** A purged workload's name may go to another tenant before its rows are forgotten. A volume that is taken over stays with its tenant. */
 export const isOfWorkload = (world: World, id: string, index: number): boolean =>
+  world.get(volumes, id)?.row.workload !== undefined ||
   index >= (world.get(workloads, workloadOfVolume(world, id))?.row.created ?? Infinity);
 
 export function catalogOf(world: World, volume: string): CatalogRow {

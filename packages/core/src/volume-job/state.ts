@@ -39,7 +39,7 @@ export const volumeJobs: Table<VolumeJobRow, "workload" | "volume" | "instance" 
     workload: (_row, id) => id.split(".", 1),
     volume: ({ volume }) => [volume],
     instance: (row) => (isOpen(row) ? [parentOf(row.volume)] : []),
-    open: (row) => (isOpen(row) ? ["yes"] : []),
+    open: (row) => (isOpen(row) ? ["yes", row.state] : []),
     view: ({ order }) => (order === null ? [] : [order.node]),
     initialises: ({ order, task }) =>
       task.kind === "backup" && order?.mayInit === true ? [order.policy.repository?.location ?? ""] : [],

@@ -85,7 +85,7 @@ class VolumeJobs implements Reconciler {
       ...changed(catalogs),
       ...changed(volumeJobs).map(parentOf),
       ...wakeup.due.flatMap(({ noun, id }) => (noun === catalogs.name ? id : [])),
-      ...changed(placements).flatMap((id) => ofJobs(world.by(volumeJobs, "instance", parentOf(id)))),
+      ...(changed(placements).length > 0 ? ofJobs(world.by(volumeJobs, "open", "staged")) : []),
       ...changed(workloads).flatMap((name) => [
         ...[...world.by(volumes, "workload", name), ...world.by(catalogs, "workload", name)].map(({ id }) => id),
         ...ofJobs(world.by(volumeJobs, "workload", name)),

@@ -213,7 +213,7 @@ it("a tenant's people neither choose a repository nor reach another's", async ()
   const template = {
     kind: "container",
     image: { reference: `registry.example/app@sha256:${"ab".repeat(32)}` },
-    volumes: [plain],
+    volumes: [{ ...plain, path: "/data" }],
   } as const;
   const declare = (backup?: BackupPolicy, actor: typeof operator = deploy) =>
     refusal(m, "DeclareWorkload", "web", { spec: specOf({ tenant: "shop", ...(backup && { backup }) }, template) }, actor);

@@ -18,7 +18,7 @@ import { execute } from "../runtime/execution.ts";
 import type { Task } from "../runtime/runtime.ts";
 import { VolumeJobs } from "./jobs.ts";
 import { makeQuickRepository } from "./testing/quick-repository.ts";
-import { canRunSshd, makeSshKey, pathOf, startS3, startSshd } from "./testing/servers.ts";
+import { canRunS3, canRunSshd, makeSshKey, pathOf, startS3, startSshd } from "./testing/servers.ts";
 
 const [volume, password] = ["db.0.data", "planted-pa55word"];
 const patiently = { timeout: 60_000, interval: 10 };
@@ -245,7 +245,7 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     await node.expectRoundTrip();
   });
 
-  it.skipIf(pathOf("rclone") === undefined)("S3 gets a new repository, and an error repeats no key", async () => {
+  it.skipIf(!canRunS3())("S3 gets a new repository, and an error repeats no key", async () => {
     const node = new Node();
     const server = await startS3(join(node.folder, "s3"), "planted-id", "planted-key");
     onTestFinished(() => server.stop());

@@ -1,5 +1,5 @@
 /** Real servers for restic on loopback: OpenSSH's sshd, and rclone as an S3 server. .ci/run puts them on the PATH. */
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
@@ -25,6 +25,10 @@ export const canRunSshd = (): boolean => {
     return false;
   }
 };
+
+/** It has `serve s3` from release 1.65 on. */
+export const canRunS3 = (): boolean =>
+  spawnSync("rclone", ["serve", "s3", "--help"], { encoding: "utf8" }).stdout?.includes("--auth-key") ?? false;
 
 export function makeSshKey(file: string): { readonly secret: string; readonly known: string } {
   execFileSync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", file]);
