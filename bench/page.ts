@@ -23,6 +23,7 @@ import {
   snapshotTable,
 } from "./table.ts";
 import { targetRows, targetsTable, type Measured } from "./targets.ts";
+import { volumesBlock } from "./volumes/tables.ts";
 
 const begin = (name: string): string => `<!-- measured: ${name} -->`;
 const end = "<!-- /measured -->";
@@ -36,6 +37,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   auctions: auctionsBlock,
   startup: startupBlock,
   fencing: fencingBlock,
+  volumes: volumesBlock,
   failover: failoverTable,
   restart: restartTable,
   memory: memoryTable,

@@ -17,6 +17,7 @@ import type { PartName, Results } from "./results.ts";
 import { measureSnapshot } from "./snapshot.ts";
 import type { Scene, Stage } from "./stage.ts";
 import { measureStartup } from "./startup/measure.ts";
+import { measureVolumes } from "./volumes/measure.ts";
 
 export interface Part<P extends PartName = PartName> {
   readonly name: P;
@@ -95,6 +96,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 2,
     scene: null,
     measure: measureFencing,
+  }),
+  part({
+    name: "volumes",
+    about: "backup and restore of a volume of 1 GiB, beside restic by hand (needs restic, and 6 GiB of disk)",
+    minutes: 2,
+    quickMinutes: 0.4,
+    scene: null,
+    measure: measureVolumes,
   }),
   part({
     name: "memory",

@@ -7,6 +7,7 @@ import type { FencingData } from "./fencing/figures.ts";
 import type { StartupData } from "./startup/figures.ts";
 import type { LoadResult } from "./load.ts";
 import type { Costs } from "./process-costs.ts";
+import type { VolumesData } from "./volumes/tables.ts";
 
 export interface Saved<T> {
   readonly part: string;
@@ -228,6 +229,7 @@ export interface Results {
   readonly auctions: AuctionsData;
   readonly startup: StartupData;
   readonly fencing: FencingData;
+  readonly volumes: VolumesData;
   readonly failover: FailoverData;
   readonly restart: RestartData;
   readonly memory: MemoryData;

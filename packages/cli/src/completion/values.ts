@@ -8,6 +8,7 @@ import { readContexts } from "../context/contexts.ts";
 import { allItems, listItems, type ListRoute } from "../context/list-items.ts";
 import { nodesRoute } from "../node/roster.ts";
 import { workloadsRoute } from "../placement/read.ts";
+import { volumesRoute } from "../placement/volumes.ts";
 import { settingsRoute } from "../settings/setting.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
@@ -27,7 +28,7 @@ export const run: Run = async (call, shell) => {
 async function namesOf(kind: string, typed: string, call: Invocation, shell: Shell): Promise<readonly string[]> {
   if (kind === "thing") return await thingsOf(typed, call, shell);
   if (kind === "context") return (await readContexts(shell.home)).contexts.map(({ name }) => name);
-  if (!["node", "agent", "workload", "secret", "setting", "commit"].includes(kind)) return [];
+  if (!["node", "agent", "workload", "volume", "secret", "setting", "commit"].includes(kind)) return [];
   const connection = await connect(call, shell);
   try {
     const options = { timeoutMs: answerMs };
@@ -44,6 +45,8 @@ async function namesOf(kind: string, typed: string, call: Invocation, shell: She
       const { secrets } = await connection.api.call<Listed>("GET", `${apiPaths.secrets.list}?consistency=stale`, options);
       return secrets.map(({ name }) => name);
     }
+    if (kind === "volume")
+      return (await allItems(connection.api, volumesRoute, { ...options, prefix: typed, stale: true })).items.map(({ id }) => id);
     if (kind === "commit") {
       const { backups } = await connection.api.call<BackupsAnswer>("GET", `${apiPaths.backups.list}?limit=50`, options);
       return backups.map(({ commit }) => shortCommit(commit));

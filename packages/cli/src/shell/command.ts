@@ -6,7 +6,17 @@ import type { Shell } from "./shell.ts";
 export type FlagKind = "switch" | "text" | "integer" | "duration";
 
 /** What a shell may offer for a value; all words but "file" ask the cluster or the operator's files. */
-export type Completion = "node" | "workload" | "secret" | "setting" | "thing" | "context" | "commit" | "file" | readonly string[];
+export type Completion =
+  | "node"
+  | "workload"
+  | "volume"
+  | "secret"
+  | "setting"
+  | "thing"
+  | "context"
+  | "commit"
+  | "file"
+  | readonly string[];
 
 export interface Flag {
   readonly name: string;

@@ -3,6 +3,7 @@ import { isSameJson } from "../kernel/canonical-json.ts";
 import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Table } from "../kernel/world.ts";
 import { artifactsOf } from "../workload-spec/artifacts.ts";
+import { repositorySecretsOf } from "../workload-spec/backup.ts";
 import { secretPathsOf } from "../workload-spec/secrets.ts";
 import type { Template, WorkloadSpec } from "../workload-spec/spec.ts";
 import type { WorkloadEvent } from "./events.ts";
@@ -29,11 +30,12 @@ export interface WorkloadRow {
 
 const removedKeptMs = 7 * 86_400_000;
 
-export const workloads: Table<WorkloadRow, "artifact" | "secret" | "tenant" | "type"> = {
+export const workloads: Table<WorkloadRow, "artifact" | "backupSecret" | "secret" | "tenant" | "type"> = {
   name: "workload",
   indexes: {
     artifact: ({ spec, earlier }) =>
       [spec, ...earlier].flatMap(({ template }) => artifactsOf(template).map(({ digest }) => digest)),
+    backupSecret: ({ spec }) => repositorySecretsOf(spec.backup, spec.tenant),
     secret: ({ spec, earlier }) => [
       ...new Set([spec, ...earlier].flatMap(({ template }) => secretPathsOf(template, spec.tenant))),
     ],

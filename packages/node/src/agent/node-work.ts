@@ -16,7 +16,7 @@ import type { AgentPorts, Orders, Work } from "./ports.ts";
 import type { Replicator } from "./replication/replicator.ts";
 import { checkHealth } from "./resources/health-check.ts";
 import { Resources } from "./resources/resources.ts";
-import { secretsIn, withSecrets } from "./resources/secrets.ts";
+import { secretsIn } from "./resources/secrets.ts";
 import type { FetchSecrets } from "./resources/fetch-secrets.ts";
 import { TaskSecrets } from "./resources/task-secrets.ts";
 import { TaskStore } from "./resources/task-store.ts";
@@ -119,7 +119,6 @@ export class NodeWork implements Work {
       tasks: () => this.#supervisor.tasks,
       exec: (id, request) => this.exec(id, request),
       logFile: (id) => this.logFile(id),
-      secret: (reference, tenant) => Promise.resolve().then(() => withSecrets(reference, tenant, readSecret)),
     });
     const ports: WorkPorts = {
       ...o,
