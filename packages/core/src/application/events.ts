@@ -1,0 +1,27 @@
+import * as Schema from "effect/Schema";
+import { defineEvent, type EventOf } from "../kernel/define.ts";
+import { text } from "../kernel/fields.ts";
+import { Release, Settings, Total } from "../release/release.ts";
+import { Name } from "../workload-spec/spec.ts";
+
+const first = { v: 1, level: 4 } as const;
+
+const declaration = { application: Name, tenant: Schema.NullOr(Name), stage: Schema.NullOr(Name), settings: Settings };
+const size = { total: Total, floor: Total };
+
+/** A service in a backup. */
+export const Desired = Schema.Struct({ ...declaration, ...size, release: Schema.NullOr(Release) });
+export type Desired = typeof Desired.Type;
+
+export const ServiceDeclared = defineEvent({ ...first, type: "ServiceDeclared", fields: declaration });
+export const ServiceScaled = defineEvent({ ...first, type: "ServiceScaled", fields: { ...size, cause: text(300) } });
+/** It is the stable release from now on. With the number of the stable one, it amends that. */
+export const ServiceReleased = defineEvent({ ...first, type: "ServiceReleased", fields: { release: Release } });
+export const ServiceRestored = defineEvent({ ...first, type: "ServiceRestored", fields: Desired.fields });
+/** A deployment of the restored release has been requested. */
+export const ServiceRestoreBegun = defineEvent({ ...first, type: "ServiceRestoreBegun", fields: {} });
+export const ServiceRemovalOrdered = defineEvent({ ...first, type: "ServiceRemovalOrdered", fields: {} });
+export const ServiceRemoved = defineEvent({ ...first, type: "ServiceRemoved", fields: {} });
+
+export const serviceEvents = [ServiceDeclared, ServiceScaled, ServiceReleased, ServiceRestored, ServiceRestoreBegun, ServiceRemovalOrdered, ServiceRemoved];
+export type ServiceEvent = EventOf<(typeof serviceEvents)[number]>;

@@ -1,0 +1,84 @@
+/** Compares a service with its routing, workloads and deployments, and says what comes next (docs/internals/deployments.md). */
+import { agents } from "../agent/state.ts";
+import { DeploymentForgotten, DeploymentRequested } from "../deployment/events.ts";
+import { advance, deploymentsOf } from "../deployment/state.ts";
+import { isFinal } from "../deployment/transitions.ts";
+import { isSettled } from "../generation/state.ts";
+import type { DomainEvent } from "../kernel/event.ts";
+import type { World } from "../kernel/world.ts";
+import { placements } from "../placement/state.ts";
+import { deploymentId, workloadName, type Content, type Release } from "../release/release.ts";
+import { fastRollout } from "../release/rollout.ts";
+import { removeRouting, setRouting } from "../routing/change.ts";
+import { drainedOf } from "../routing/confirmation.ts";
+import { routings } from "../routing/state.ts";
+import { workloads } from "../workload/state.ts";
+import { ServiceRemoved, ServiceRestoreBegun } from "./events.ts";
+import { progressOf } from "./progress.ts";
+import { sidesOf, type Sides } from "./sides.ts";
+import { services, type Service } from "./state.ts";
+import { routingOf } from "./traffic-plan.ts";
+import { hasOnly, workloadEventsOf } from "./workload-plan.ts";
+
+const deploymentsKept = 20;
+
+export interface ServicePlan {
+  readonly events: readonly DomainEvent[];
+  /** When there is more to do, although no row has changed. */
+  readonly againAt: number;
+}
+
+export function planService(world: World, service: Service, now: number): ServicePlan {
+  let againAt = Infinity;
+  // After a recovery the rows do not yet say what runs.
+  if (world.count(agents) > 0 && !isSettled(world)) return { events: [], againAt };
+  const isDue = (at: number): boolean => {
+    if (at > now) againAt = Math.min(againAt, at);
+    return at <= now;
+  };
+  const sides = sidesOf(world, service);
+  const { deployment } = sides;
+  const { events: routed, fault: routesFault } = routingEventsOf(world, service, sides);
+  const next =
+    deployment === undefined
+      ? betweenDeployments(world, service)
+      : progressOf({ world, now, service, sides, deployment, isRouted: routed.length === 0, routesFault, isDue });
+  return { events: [...routed, ...workloadEventsOf(world, service, sides.running), ...next], againAt };
+}
+
+function routingEventsOf(world: World, service: Service, sides: Sides): { readonly events: readonly DomainEvent[]; readonly fault?: string } {
+  const [wanted, stored] = [routingOf(world, service, sides), world.get(routings, service.id)?.row.routing];
+  if (wanted.routes.length === 0 && (stored?.routes.length ?? 0) === 0) {
+    const ids = world.by(workloads, "service", service.id).flatMap(({ id }) => world.by(placements, "workload", id).map((each) => each.id));
+    return { events: drainedOf(world, service.id, ids).length === ids.length ? removeRouting(world, service.id) : [] };
+  }
+  const set = setRouting(world, service.id, wanted);
+  if (!("rejected" in set)) return set;
+  // Another service has taken a route since the blueprint was accepted. The instances must stay current all the same.
+  const kept = stored && setRouting(world, service.id, { ...wanted, routes: stored.routes });
+  return { events: kept === undefined || "rejected" in kept ? [] : kept.events, fault: set.message };
+}
+
+function betweenDeployments(world: World, { id, row }: Service): readonly DomainEvent[] {
+  const all = deploymentsOf(world, id);
+  const queued = all.find((each) => !isFinal(each.row.state));
+  if (queued !== undefined) {
+    if (row.removing || row.restored !== null) return [advance(queued, "cancelled", "cancelled", { reason: row.removing ? "the service is being removed" : "a backup was restored" })];
+    return [advance(queued, "started", "preparing", row.stable === null ? {} : { from: row.stable.number })];
+  }
+  const forget = (kept: number) => all.slice(kept).map((each) => DeploymentForgotten.of(each.id, {}));
+  if (row.removing) return hasOnly(world, id, []) && world.get(routings, id) === undefined ? [...forget(0), ServiceRemoved.of(id, {})] : [];
+  if (row.restored === null) return forget(deploymentsKept);
+  const release = numbered(world, id, row.restored);
+  const request = { cause: "restore", release, rollout: fastRollout(row.settings.rollout), together: [] } as const;
+  return [ServiceRestoreBegun.of(id, {}), DeploymentRequested.of(deploymentId(id, release.number), request)];
+}
+
+/** The service's next release. Numbers whose name is taken are skipped. */
+export function numbered(world: World, service: string, content: Content): Release {
+  const { stable, previous } = world.get(services, service)?.row ?? {};
+  let number = 1 + Math.max(stable?.number ?? 0, previous?.number ?? 0, deploymentsOf(world, service)[0]?.row.release.number ?? 0);
+  const isTaken = (name: string): boolean => world.get(workloads, name) !== undefined || world.get(services, name) !== undefined;
+  while (isTaken(workloadName(service, { number, inPlace: false }))) number++;
+  return { ...content, number };
+}

@@ -1,0 +1,72 @@
+/** Scaling, going back to an earlier release, removal, and the leader's steps. */
+import { DeploymentRequested } from "../deployment/events.ts";
+import { deployments, deploymentsOf } from "../deployment/state.ts";
+import { reject, type Command, type Decide, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
+import type { Identity } from "../kernel/event.ts";
+import type { World } from "../kernel/world.ts";
+import { actorRefusal } from "../operator/decide.ts";
+import { deploymentId, runsTheSame } from "../release/release.ts";
+import { fastRollout } from "../release/rollout.ts";
+import { visibleWorkload } from "../scheduler/visibility.ts";
+import { specRefusal } from "../tenant/policy.ts";
+import * as commands from "./commands.ts";
+import { releaseRefusal } from "./deploy-rule.ts";
+import { ServiceRemovalOrdered, ServiceScaled } from "./events.ts";
+import { numbered, planService } from "./plan.ts";
+import { services, visibleService, type Service } from "./state.ts";
+
+export function noService(world: World, caller: Identity, name: string): Rejection {
+  const isPlain = visibleWorkload(world, caller, name) !== undefined;
+  const hint = isPlain ? "that is a workload: change replicas in its file, then: aether run FILE" : "see: aether apps";
+  return reject("not_found", `there is no service ${name}`, hint);
+}
+
+export const serviceRules = [
+  commands.ScaleService.decidedBy(
+    withService(({ id, row }, { total, floor = row.floor, cause }, world, { actor }) => {
+      const least = row.settings.minAvailable ?? 0;
+      if (Math.min(total, floor) < least)
+        return reject("conflict", `the blueprint of ${id} has min_available = ${least}`, "lower it there first, then: aether deploy FILE");
+      if (total < floor) return reject("conflict", `${id} has a floor of ${floor} instances`, `aether scale ${id} --instances N sets it`);
+      if (total === row.total && floor === row.floor) return { events: [] };
+      const refusal = total > row.total && row.stable !== null ? specRefusal(world, actor, row.stable.spec) : null;
+      return refusal ?? { events: [ServiceScaled.of(id, { total, floor, cause })] };
+    }),
+  ),
+  commands.RevertService.decidedBy(
+    withService(({ id, row }, { to }, world, context) => {
+      const [open] = deploymentsOf(world, id, "open").filter((each) => each.row.state !== "draining");
+      if (open !== undefined) return reject("conflict", `${open.id} is ${open.row.state}`, `to take that back: aether deploy rollback ${open.id}`);
+      const named = to === undefined ? undefined : world.get(deployments, deploymentId(id, to))?.row;
+      const earlier = named?.state === "completed" ? named.release : (to ?? row.previous?.number) === row.previous?.number ? row.previous : null;
+      if (earlier === null) {
+        const message = to === undefined ? `${id} has no earlier release` : `${id} has no completed release ${to}`;
+        return reject("not_found", message, `see: aether deploy history ${id}`);
+      }
+      if (row.stable !== null && to !== undefined && runsTheSame(earlier, row.stable))
+        return reject("conflict", `${id} runs release ${to} already`, `see: aether deploy history ${id}`);
+      const release = numbered(world, id, earlier);
+      const deployment = deploymentId(id, release.number);
+      const request = { cause: "rollback", release, rollout: fastRollout(row.settings.rollout), together: [] } as const;
+      return releaseRefusal(world, context, id, release) ?? { events: [DeploymentRequested.of(deployment, request)], answer: { deployment } };
+    }),
+  ),
+  commands.RemoveService.decidedBy((world, { id }, context) => {
+    const service = visibleService(world, context.actor, id);
+    if (service === undefined) return noService(world, context.actor, id);
+    return actorRefusal(world, context) ?? { events: service.row.removing ? [] : [ServiceRemovalOrdered.of(id, {})] };
+  }),
+  commands.ReconcileService.decidedBy((world, { id }, { at }) => {
+    const service = world.get(services, id);
+    return { events: service === undefined ? [] : planService(world, service, at).events };
+  }),
+];
+
+function withService<C extends Command>(rule: (service: Service, command: C, world: World, context: DecideContext) => Decision): Decide<C> {
+  return (world, command, context) => {
+    const service = visibleService(world, context.actor, command.id);
+    if (service === undefined) return noService(world, context.actor, command.id);
+    if (service.row.removing) return reject("conflict", `${command.id} is being removed`, "when that has ended: aether deploy FILE");
+    return actorRefusal(world, context) ?? rule(service, command, world, context);
+  };
+}

@@ -1,0 +1,87 @@
+/** Services and deployments for readers. */
+import { deploymentsOf, type Deployment } from "../deployment/state.ts";
+import { allows } from "../deployment/transitions.ts";
+import type { World } from "../kernel/world.ts";
+import { workloadName } from "../release/release.ts";
+import { whole } from "../release/rollout.ts";
+import { addressesOf } from "./addresses.ts";
+import { preparationText } from "./health.ts";
+import type { DeploymentShown, DeploymentSummary, ServiceShown, SideShown } from "./shapes.ts";
+import { sidesOf, type Side, type Sides } from "./sides.ts";
+import type { Service } from "./state.ts";
+import { stageEnd } from "./verdict-rules.ts";
+
+export function showService(world: World, service: Service, now: number): ServiceShown {
+  const { application, tenant, stage, total, floor, scaled, stable, previous, removing } = service.row;
+  const sides = sidesOf(world, service);
+  const [newest] = deploymentsOf(world, service.id);
+  const short = sides.running.find(({ ready, size }) => ready.length < size);
+  const routes = sides.running[0]?.release.routes ?? [];
+  const isDeploying = deploymentsOf(world, service.id, "open").length > 0;
+  return {
+    name: service.id,
+    application,
+    tenant,
+    stage,
+    state: removing ? "removing" : isDeploying ? "deploying" : stable === null ? "empty" : short === undefined ? "running" : "degraded",
+    release: stable?.number ?? null,
+    version: stable?.version ?? null,
+    previous: previous?.number ?? null,
+    ready: sides.running.reduce((sum, { ready }) => sum + ready.length, 0),
+    total,
+    floor,
+    scaled,
+    trouble: short === undefined ? null : preparationText(world, short, now),
+    routes,
+    addresses: addressesOf(world, routes),
+    sides: sides.running.map((side) => showSide(side, sides)),
+    deployment: newest === undefined ? null : summarise(service, newest),
+  };
+}
+
+export function summarise(service: Service, { id, row }: Deployment): DeploymentSummary {
+  const { release, rollout, from, cause, state, reason, by, requestedAt, since, together } = row;
+  const until = state === "holding" ? (row.stage?.since ?? since) + rollout.holdMs : stageEnd(row);
+  return {
+    id,
+    application: service.row.application,
+    service: service.id,
+    release: release.number,
+    version: release.version,
+    workload: workloadName(service.id, release),
+    from,
+    cause,
+    strategy: rollout.strategy,
+    state,
+    waitsFor: row.waiting?.for ?? null,
+    step: row.step + 1,
+    steps: rollout.steps,
+    split: allows(state, "rollback-requested") || state === "draining" || state === "completed" ? (row.split ?? 0) : 0,
+    reason,
+    by,
+    requestedAt,
+    since,
+    until: until === Infinity ? null : until,
+    together,
+  };
+}
+
+export function showDeployment(world: World, service: Service, deployment: Deployment, now: number): DeploymentShown {
+  const { state, timeline } = deployment.row;
+  const sides = sidesOf(world, service);
+  const { stable, candidate } = sides.deployment?.id === deployment.id && state !== "draining" ? sides : {};
+  return {
+    ...summarise(service, deployment),
+    ...(state === "preparing" && candidate !== undefined && { reason: preparationText(world, candidate, now) }),
+    stable: stable === undefined ? null : showSide(stable, sides),
+    candidate: candidate === undefined ? null : showSide(candidate, sides),
+    judgement: timeline.findLast((entry) => entry.judgement !== undefined)?.judgement ?? null,
+    timeline: timeline.map((entry) => ({ ...entry, step: entry.step + 1 })),
+  };
+}
+
+function showSide(side: Side, { candidate, running, split }: Sides): SideShown {
+  const { release, workload, ready, size } = side;
+  const share = side === candidate ? (split ?? 0) : whole - (split ?? 0);
+  return { release: release.number, version: release.version, workload, ready: ready.length, desired: running.includes(side) ? size : 0, share };
+}

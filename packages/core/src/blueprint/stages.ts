@@ -1,0 +1,59 @@
+/** `[stages.NAME]` holds what differs in one stage. It is laid over the rest of the blueprint before anything is read. */
+import type { Path } from "../config/positions.ts";
+import { nearest } from "../kernel/nearest.ts";
+import { isTable } from "../workload-file/reader.ts";
+import type { SpecFault } from "../workload-spec/rules.ts";
+
+type Table = Record<string, unknown>;
+
+export interface Staged {
+  readonly tree: Table;
+  readonly faults: readonly SpecFault[];
+  /** Where the stage would have written a key of `tree`. */
+  readonly placeOf: (path: Path) => Path | undefined;
+}
+
+export function applyStage({ stages = {}, ...tree }: Table, stage: string | undefined): Staged {
+  const without = (...faults: SpecFault[]): Staged => ({ tree, faults, placeOf: () => undefined });
+  if (!isTable(stages) || !Object.values(stages).every(isTable))
+    return without({ path: ["stages"], message: "stages must be tables", hint: "for example: [stages.production]" });
+  if (stage === undefined) return without();
+  const chosen = Object.hasOwn(stages, stage) ? stages[stage] : undefined;
+  if (!isTable(chosen)) {
+    const known = Object.keys(stages);
+    const hint = known.length === 0 ? `add [stages.${stage}], or leave --stage out` : `it has ${known.join(", ")}`;
+    return without({ path: ["stages"], message: `the blueprint has no stage ${stage}`, hint });
+  }
+  const { services: overrides = {}, ...rest } = chosen;
+  const path = ["stages", stage];
+  if (!isTable(overrides) || !Object.values(overrides).every(isTable)) {
+    const hint = `write [stages.${stage}.services.NAME] for each service`;
+    return without({ path: [...path, "services"], message: "a stage's services must be tables", hint });
+  }
+  const services: readonly unknown[] = Array.isArray(tree["services"]) ? tree["services"] : [];
+  const names = services.map((each) => (isTable(each) && typeof each["name"] === "string" ? each["name"] : ""));
+  const faults = Object.keys(overrides)
+    .filter((name) => !names.includes(name))
+    .map((name) => ({
+      path: [...path, "services", name],
+      message: `there is no service ${name}`,
+      hint: `did you mean ${nearest(name, names) ?? names.join(" or ")}?`,
+    }));
+  const staged = services.map((each, at) => (Object.hasOwn(overrides, names[at] ?? "") ? laid(each, overrides[names[at] ?? ""]) : each));
+  return {
+    tree: { ...(laid(tree, rest) as Table), ...(staged.length > 0 && { services: staged }) },
+    faults,
+    placeOf: ([first = "", at, ...inner]) =>
+      first === "services" && typeof at === "number"
+        ? [...path, first, names[at] ?? "", ...inner]
+        : [...path, first, ...(at === undefined ? [] : [at]), ...inner],
+  };
+}
+
+/** Tables merge key by key. Anything else, a list too, is replaced. */
+export function laid(under: unknown, over: unknown): unknown {
+  if (!isTable(under) || !isTable(over)) return over ?? under;
+  const keys = new Set([...Object.keys(under), ...Object.keys(over)]);
+  const own = (table: Table, key: string): unknown => (Object.hasOwn(table, key) ? table[key] : undefined);
+  return Object.fromEntries([...keys].map((key) => [key, laid(own(under, key), own(over, key))]));
+}
