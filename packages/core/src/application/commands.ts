@@ -26,7 +26,13 @@ export const revertFields = { to: optional(ReleaseNumber) };
 /** The id is the application's name. Answer: `DeployPlan`. */
 export const DeployApplication = defineCommand({ ...operator, type: "DeployApplication", id: Name, fields: deployFields });
 /** Also during a deployment, which sizes both of its sides by the total. */
-export const ScaleService = defineCommand({ ...operator, roles: ["operator", "member"], type: "ScaleService", id: ServiceName, fields: scaleFields });
+export const ScaleService = defineCommand({
+  ...operator,
+  roles: ["operator", "member"],
+  type: "ScaleService",
+  id: ServiceName,
+  fields: scaleFields,
+});
 /** Deploys an earlier release with the fast plan. Answer: `{deployment}`. */
 export const RevertService = defineCommand({ ...operator, type: "RevertService", id: ServiceName, fields: revertFields });
 export const RemoveService = defineCommand({ ...operator, type: "RemoveService", id: ServiceName, fields: {} });

@@ -39,16 +39,21 @@ interface Change {
 
 export const deployRule = DeployApplication.decidedBy((world, given, context) => {
   const tenant = given.tenant ?? tenantOf(context.actor);
-  const command: Deploy = tenant === undefined ? given : { ...given, tenant, services: given.services.map((each) => ofTenant(each, tenant)) };
+  const command: Deploy =
+    tenant === undefined ? given : { ...given, tenant, services: given.services.map((each) => ofTenant(each, tenant)) };
   const refusal = actorRefusal(world, context) ?? applicationRefusal(world, context, command);
   if (refusal !== null) return refusal;
 
   const members = world.by(services, "application", command.id);
   const open = members.flatMap(({ id }) => deploymentsOf(world, id, "open").filter(isForward));
   const going = command.services.map((declared) => changeOf(world, declared, command.force, open));
-  const isOvertaken = open.length > 0 && going.some(({ action }) => action === "release" || action === "amend" || action === "revert");
+  const isOvertaken = open.length > 0 && going.some(({ action }) => action === "release" || action === "amend");
   if (isOvertaken && command.replace !== true)
-    return reject("conflict", `${open[0]?.id} is still ${open[0]?.row.state}`, "wait for it, or add --replace to roll it back and deploy this instead");
+    return reject(
+      "conflict",
+      `${open[0]?.id} is still ${open[0]?.row.state}`,
+      "wait for it, or add --replace to roll it back and deploy this instead",
+    );
   const changes = isOvertaken ? command.services.map((declared) => changeOf(world, declared, command.force, [])) : going;
   for (const change of changes) {
     const refused = serviceRefusal(world, context, command, change);
@@ -68,11 +73,17 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
     replaced: replaced.map(({ id }) => id),
     missing: members.map(({ id }) => id).filter((id) => command.services.every(({ name }) => name !== id)),
   };
-  const events = [...replaced.flatMap((each) => abort(each, "replaced by a newer release")), ...changes.flatMap((change) => eventsOf(command, change, changes))];
+  const events = [
+    ...replaced.flatMap((each) => abort(each, "replaced by a newer release")),
+    ...changes.flatMap((change) => eventsOf(command, change, changes)),
+  ];
   return { events: command.dryRun === true ? [] : events, answer };
 });
 
-const ofTenant = ({ content, ...rest }: DeclaredService, tenant: string): DeclaredService => ({ ...rest, content: { ...content, spec: { ...content.spec, tenant } } });
+const ofTenant = ({ content, ...rest }: DeclaredService, tenant: string): DeclaredService => ({
+  ...rest,
+  content: { ...content, spec: { ...content.spec, tenant } },
+});
 
 /** One that drains or rolls back only has to end, and the next is queued behind it. */
 const isForward = ({ row }: Deployment): boolean => row.state !== "draining" && row.state !== "rolling-back";
@@ -86,7 +97,7 @@ function changeOf(world: World, declared: DeclaredService, force: boolean | unde
   if (force !== true && own !== undefined && isSameContent(own.release, content))
     return { ...change, action: "under-way", release: own.release, rollout: own.rollout };
   if (force !== true && stable !== null && runsTheSame(stable, content)) {
-    const action = own !== undefined ? "revert" : isSameContent(stable, content) ? "none" : "amend";
+    const action = own === undefined && isSameContent(stable, content) ? "none" : "amend";
     return { ...change, action, release: { ...content, number: stable.number } };
   }
   const release = numbered(world, name, content);
@@ -102,34 +113,55 @@ function sizeOf(row: ServiceRow | undefined, { settings }: DeclaredService): { r
   return row.settings.minAvailable === settings.minAvailable ? row : { total: Math.max(row.total, floor), floor };
 }
 
-function eventsOf({ id: application, tenant, stage }: Deploy, { declared, row, action, release, rollout }: Change, all: readonly Change[]): readonly DomainEvent[] {
+function eventsOf(
+  { id: application, tenant, stage }: Deploy,
+  { declared, row, action, release, rollout }: Change,
+  all: readonly Change[],
+): readonly DomainEvent[] {
   const { name, settings } = declared;
   const events: DomainEvent[] = [];
   if (row === undefined || row.stage !== (stage ?? null) || !isSameJson(row.settings, settings))
     events.push(ServiceDeclared.of(name, { application, tenant: tenant ?? null, stage: stage ?? null, settings }));
   const { total, floor } = sizeOf(row, declared);
-  if (row !== undefined && (total !== row.total || floor !== row.floor)) events.push(ServiceScaled.of(name, { total, floor, cause: "the blueprint changed" }));
+  if (row !== undefined && (total !== row.total || floor !== row.floor))
+    events.push(ServiceScaled.of(name, { total, floor, cause: "the blueprint changed" }));
   if (action === "amend") events.push(ServiceReleased.of(name, { release }));
   if (action !== "release") return events;
-  const together = all.flatMap((other) => (other.action === "release" && other.declared !== declared ? [deploymentId(other.declared.name, other.release.number)] : []));
+  const together = all.flatMap((other) =>
+    other.action === "release" && other.declared !== declared ? [deploymentId(other.declared.name, other.release.number)] : [],
+  );
   return [...events, DeploymentRequested.of(deploymentId(name, release.number), { cause: "deploy", release, rollout, together })];
 }
 
 function changedFields(from: Release, to: Release): readonly string[] {
-  const flat = ({ number: _number, spec: { template, ...spec }, ...rest }: Release): Readonly<Record<string, unknown>> => ({ ...template, ...spec, ...rest });
+  const flat = ({ number: _number, spec: { template, ...spec }, ...rest }: Release): Readonly<Record<string, unknown>> => ({
+    ...template,
+    ...spec,
+    ...rest,
+  });
   const [a, b] = [flat(from), flat(to)];
   return Object.keys({ ...a, ...b }).filter((key) => !isSameJson(a[key] ?? null, b[key] ?? null));
 }
 
-function applicationRefusal(world: World, { actor }: DecideContext, { id, tenant, stage, services: declared }: Deploy): Rejection | null {
-  if (!sees(actor, tenant)) return reject("forbidden", `you may deploy only for tenant ${tenantOf(actor)}`, "leave the tenant out of the blueprint");
+function applicationRefusal(
+  world: World,
+  { actor }: DecideContext,
+  { id, tenant, stage, services: declared }: Deploy,
+): Rejection | null {
+  if (!sees(actor, tenant))
+    return reject("forbidden", `you may deploy only for tenant ${tenantOf(actor)}`, "leave the tenant out of the blueprint");
   const names = new Set(declared.map(({ name }) => name));
   if (names.size < declared.length) return reject("invalid", "two services have the same name", "give each its own");
-  if (jsonBytes(declared) > blueprintBytesMax) return reject("too_large", `a blueprint has at most ${blueprintBytesMax / 1024} KiB`, "move large files into an artifact");
+  if (jsonBytes(declared) > blueprintBytesMax)
+    return reject("too_large", `a blueprint has at most ${blueprintBytesMax / 1024} KiB`, "move large files into an artifact");
   const members = world.by(services, "application", id);
   const row = members[0]?.row;
   if (row !== undefined && row.tenant !== (tenant ?? null))
-    return reject("conflict", sees(actor, row.tenant) ? `the tenant of ${id} cannot change` : `the name ${id} is taken`, "choose another name");
+    return reject(
+      "conflict",
+      sees(actor, row.tenant) ? `the tenant of ${id} cannot change` : `the name ${id} is taken`,
+      "choose another name",
+    );
   if (row !== undefined && row.stage !== null && stage === undefined)
     return reject("conflict", `${id} runs with the stage ${row.stage}`, `add --stage ${row.stage}`);
   const added = [...names].filter((name) => world.get(services, name) === undefined).length;
@@ -139,33 +171,59 @@ function applicationRefusal(world: World, { actor }: DecideContext, { id, tenant
       : tenant !== undefined && world.countBy(services, "tenant", tenant) + added > tenantServicesMax
         ? [tenantServicesMax, "a tenant"]
         : [clusterServicesMax, world.count(services) + added > clusterServicesMax ? "a cluster" : ""];
-  return added === 0 || whose === "" ? null : reject("too_large", `${whose} has at most ${most} services`, "remove one first: aether apps remove NAME");
+  return added === 0 || whose === ""
+    ? null
+    : reject("too_large", `${whose} has at most ${most} services`, "remove one first: aether apps remove NAME");
 }
 
-function serviceRefusal(world: World, context: DecideContext, { id, tenant }: Deploy, { declared, row, release }: Change): Rejection | null {
+function serviceRefusal(
+  world: World,
+  context: DecideContext,
+  { id, tenant, dryRun }: Deploy,
+  { declared, row, release }: Change,
+): Rejection | null {
   const { name, settings, content } = declared;
   if (row !== undefined && row.application !== id) {
-    const message = sees(context.actor, row.tenant) ? `service ${name} belongs to the application ${row.application}` : `the name ${name} is taken`;
+    const message = sees(context.actor, row.tenant)
+      ? `service ${name} belongs to the application ${row.application}`
+      : `the name ${name} is taken`;
     return reject("conflict", message, "give the service another name");
   }
-  if (row?.removing === true) return reject("conflict", `${name} is being removed`, "try again when aether apps no longer shows it");
+  if (row?.removing === true)
+    return reject("conflict", `${name} is being removed`, "try again when aether apps no longer shows it");
   const namesake = world.get(workloads, name)?.row.spec;
   if ((namesake !== undefined && namesake.service !== name) || (row === undefined && world.get(routings, name) !== undefined))
-    return reject("conflict", `the name ${name} is taken by a workload or a route`, "give the service another name, or purge the workload");
+    return reject(
+      "conflict",
+      `the name ${name} is taken by a workload or a route`,
+      "give the service another name, or purge the workload",
+    );
   if (world.by(workloads, "service", name).some((each) => each.row.spec.tenant !== tenant))
     return reject("conflict", `the name ${name} is taken`, "give the service another name");
   const why = inPlaceReason(content.spec) ?? (content.inPlace ? "has in_place = true" : undefined);
   const fault =
     stepsFault(settings.rollout.steps) ??
-    (content.spec.type !== "service" || content.spec.tenant !== tenant ? "its spec must be of a service of the application's tenant" : undefined) ??
+    (content.spec.type !== "service" || content.spec.tenant !== tenant
+      ? "its spec must be of a service of the application's tenant"
+      : undefined) ??
     ((settings.minAvailable ?? 0) > settings.instances ? "min_available is above instances" : undefined) ??
     (content.routes.length > 0 && content.spec.template.ports.length === 0 ? "it has routes, but no port" : undefined) ??
-    (why !== undefined && (!content.inPlace || settings.rollout.steps.length > 1) ? `it ${why}, so only the strategy immediate can replace it, in place` : undefined);
-  return fault === undefined ? releaseRefusal(world, context, name, release) : reject("invalid", `service ${name}: ${fault}`, "see docs/blueprint-toml.md");
+    (why !== undefined && (!content.inPlace || settings.rollout.steps.length > 1)
+      ? `it ${why}, so only the strategy immediate can replace it, in place`
+      : undefined);
+  return fault === undefined
+    ? releaseRefusal(world, context, name, release, dryRun)
+    : reject("invalid", `service ${name}: ${fault}`, "see docs/blueprint-toml.md");
 }
 
 /** What `aether run` would refuse of its workload, and routes that another service has. */
-export const releaseRefusal = (world: World, { actor }: DecideContext, service: string, release: Release): Rejection | null =>
-  declareRefusal(world, actor, workloadName(service, release), release.spec) ??
+export const releaseRefusal = (
+  world: World,
+  { actor }: DecideContext,
+  service: string,
+  release: Release,
+  isDry = false,
+): Rejection | null =>
+  declareRefusal(world, actor, workloadName(service, release), release.spec, isDry) ??
   routesRefusal(world, service, { tenant: release.spec.tenant ?? null, routes: release.routes }) ??
   null;

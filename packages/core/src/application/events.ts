@@ -23,5 +23,13 @@ export const ServiceRestoreBegun = defineEvent({ ...first, type: "ServiceRestore
 export const ServiceRemovalOrdered = defineEvent({ ...first, type: "ServiceRemovalOrdered", fields: {} });
 export const ServiceRemoved = defineEvent({ ...first, type: "ServiceRemoved", fields: {} });
 
-export const serviceEvents = [ServiceDeclared, ServiceScaled, ServiceReleased, ServiceRestored, ServiceRestoreBegun, ServiceRemovalOrdered, ServiceRemoved];
+export const serviceEvents = [
+  ServiceDeclared,
+  ServiceScaled,
+  ServiceReleased,
+  ServiceRestored,
+  ServiceRestoreBegun,
+  ServiceRemovalOrdered,
+  ServiceRemoved,
+];
 export type ServiceEvent = EventOf<(typeof serviceEvents)[number]>;

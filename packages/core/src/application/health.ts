@@ -18,9 +18,10 @@ export function brokenBy({ placements }: Side, { requestedAt }: DeploymentRow): 
   if (crashed !== undefined) return `${nameOf(crashed)} crashed twice: ${lastWord(crashed)}`;
   const ended = own.find(({ row }) => row.stop === null && (row.ended === "failed" || row.ended === "succeeded"));
   if (ended !== undefined) return `${nameOf(ended)} has ended: ${lastWord(ended)}`;
-  const [refused] = [...Map.groupBy(own, ({ row }) => row.slot).values()].find(
-    (all) => all.length >= refusalsMax && all.every(({ row }) => row.ended === "refused"),
-  ) ?? [];
+  const [refused] =
+    [...Map.groupBy(own, ({ row }) => row.slot).values()].find(
+      (all) => all.length >= refusalsMax && all.every(({ row }) => row.ended === "refused"),
+    ) ?? [];
   return refused && `${nameOf(refused)} could not be started: ${lastWord(refused)}`;
 }
 
@@ -60,9 +61,16 @@ export const provenAt = ({ ready, size }: Side, row: DeploymentRow): number =>
 
 export function preparationText(world: World, { workload, ready, size, placements }: Side, now: number): string {
   const stored = world.get(workloads, workload);
-  const waiting = stored && summaryOf(world, stored, now).waiting?.reasons.map(({ text }) => text).join("; ");
-  const troubled = placements.find((each) => isActive(each.row) && !isReady(world, each) && (each.row.report?.state.message ?? "") !== "");
-  const why = waiting === undefined ? troubled && `${nameOf(troubled)}: ${lastWord(troubled)}` : `it waits for a node: ${waiting}`;
+  const waiting =
+    stored &&
+    summaryOf(world, stored, now)
+      .waiting?.reasons.map(({ text }) => text)
+      .join("; ");
+  const troubled = placements.find(
+    (each) => isActive(each.row) && !isReady(world, each) && (each.row.report?.state.message ?? "") !== "",
+  );
+  const why =
+    waiting === undefined ? troubled && `${nameOf(troubled)}: ${lastWord(troubled)}` : `it waits for a node: ${waiting}`;
   return `${ready.length} of ${size} ready${why === undefined ? "" : `; ${why}`}`;
 }
 

@@ -46,10 +46,16 @@ export function planService(world: World, service: Service, now: number): Servic
   return { events: [...routed, ...workloadEventsOf(world, service, sides.running), ...next], againAt };
 }
 
-function routingEventsOf(world: World, service: Service, sides: Sides): { readonly events: readonly DomainEvent[]; readonly fault?: string } {
+function routingEventsOf(
+  world: World,
+  service: Service,
+  sides: Sides,
+): { readonly events: readonly DomainEvent[]; readonly fault?: string } {
   const [wanted, stored] = [routingOf(world, service, sides), world.get(routings, service.id)?.row.routing];
   if (wanted.routes.length === 0 && (stored?.routes.length ?? 0) === 0) {
-    const ids = world.by(workloads, "service", service.id).flatMap(({ id }) => world.by(placements, "workload", id).map((each) => each.id));
+    const ids = world
+      .by(workloads, "service", service.id)
+      .flatMap(({ id }) => world.by(placements, "workload", id).map((each) => each.id));
     return { events: drainedOf(world, service.id, ids).length === ids.length ? removeRouting(world, service.id) : [] };
   }
   const set = setRouting(world, service.id, wanted);
@@ -63,11 +69,17 @@ function betweenDeployments(world: World, { id, row }: Service): readonly Domain
   const all = deploymentsOf(world, id);
   const queued = all.find((each) => !isFinal(each.row.state));
   if (queued !== undefined) {
-    if (row.removing || row.restored !== null) return [advance(queued, "cancelled", "cancelled", { reason: row.removing ? "the service is being removed" : "a backup was restored" })];
+    if (row.removing || row.restored !== null)
+      return [
+        advance(queued, "cancelled", "cancelled", {
+          reason: row.removing ? "the service is being removed" : "a backup was restored",
+        }),
+      ];
     return [advance(queued, "started", "preparing", row.stable === null ? {} : { from: row.stable.number })];
   }
   const forget = (kept: number) => all.slice(kept).map((each) => DeploymentForgotten.of(each.id, {}));
-  if (row.removing) return hasOnly(world, id, []) && world.get(routings, id) === undefined ? [...forget(0), ServiceRemoved.of(id, {})] : [];
+  if (row.removing)
+    return hasOnly(world, id, []) && world.get(routings, id) === undefined ? [...forget(0), ServiceRemoved.of(id, {})] : [];
   if (row.restored === null) return forget(deploymentsKept);
   const release = numbered(world, id, row.restored);
   const request = { cause: "restore", release, rollout: fastRollout(row.settings.rollout), together: [] } as const;
@@ -77,7 +89,8 @@ function betweenDeployments(world: World, { id, row }: Service): readonly Domain
 /** The service's next release. Numbers whose name is taken are skipped. */
 export function numbered(world: World, service: string, content: Content): Release {
   const { stable, previous } = world.get(services, service)?.row ?? {};
-  let number = 1 + Math.max(stable?.number ?? 0, previous?.number ?? 0, deploymentsOf(world, service)[0]?.row.release.number ?? 0);
+  let number =
+    1 + Math.max(stable?.number ?? 0, previous?.number ?? 0, deploymentsOf(world, service)[0]?.row.release.number ?? 0);
   const isTaken = (name: string): boolean => world.get(workloads, name) !== undefined || world.get(services, name) !== undefined;
   while (isTaken(workloadName(service, { number, inPlace: false }))) number++;
   return { ...content, number };

@@ -33,20 +33,25 @@ type Next = readonly DomainEvent[] | undefined;
 export function progressOf(s: Situation): readonly DomainEvent[] {
   const { state } = s.deployment.row;
   const { candidate } = s.sides;
-  if (state === "draining") return hasOnly(s.world, s.service.id, s.sides.running) ? [advance(s.deployment, "old-instances-gone", "completed")] : [];
+  if (state === "draining")
+    return hasOnly(s.world, s.service.id, s.sides.running) ? [advance(s.deployment, "old-instances-gone", "completed")] : [];
   if (candidate === undefined) return [];
   return (allows(state, "rollback-requested") ? failure(s, candidate) : undefined) ?? byState[state]?.(s, candidate) ?? [];
 }
 
 /** From here on there is no way back. */
-export const release = (service: string, deployment: Deployment, trigger: "hold-elapsed" | "completed-by-request", reason = "") => [
-  advance(deployment, trigger, "draining", { reason }),
-  ServiceReleased.of(service, { release: deployment.row.release }),
-];
+export const release = (
+  service: string,
+  deployment: Deployment,
+  trigger: "hold-elapsed" | "completed-by-request",
+  reason = "",
+) => [advance(deployment, trigger, "draining", { reason }), ServiceReleased.of(service, { release: deployment.row.release })];
 
 function failure({ world, service, sides, deployment, routesFault, isDue }: Situation, candidate: Side): Next {
   const { row } = deployment;
-  const sibling = siblingsOf(world, deployment).find((each) => ["rolling-back", "rolled-back", "failed", "cancelled"].includes(each.row.state));
+  const sibling = siblingsOf(world, deployment).find((each) =>
+    ["rolling-back", "rolled-back", "failed", "cancelled"].includes(each.row.state),
+  );
   const called = service.row.removing
     ? "the service is being removed"
     : service.row.restored !== null
@@ -54,7 +59,8 @@ function failure({ world, service, sides, deployment, routesFault, isDue }: Situ
       : sibling && `it was released together with ${sibling.id}, which did not complete`;
   if (called !== undefined) return [advance(deployment, "rollback-requested", "rolling-back", { reason: called })];
   const outage = sides.stable === undefined ? undefined : outageOf(candidate, row);
-  const reason = routesFault ?? brokenBy(candidate, row) ?? (outage !== undefined && isDue(outage.at) ? outage.reason() : undefined);
+  const reason =
+    routesFault ?? brokenBy(candidate, row) ?? (outage !== undefined && isDue(outage.at) ? outage.reason() : undefined);
   return reason === undefined ? undefined : [advance(deployment, "candidate-failed", "rolling-back", { reason })];
 }
 
@@ -81,14 +87,18 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
 
   observing({ deployment }) {
     const { split, observeMs } = stepOf(deployment.row);
-    return split === 0 && observeMs === 0 ? [advance(deployment, "stage-passed", "preparing", { step: deployment.row.step + 1 })] : undefined;
+    return split === 0 && observeMs === 0
+      ? [advance(deployment, "stage-passed", "preparing", { step: deployment.row.step + 1 })]
+      : undefined;
   },
 
   waiting(s) {
     const { waiting, since, rollout } = s.deployment.row;
     if (waiting?.for === "proxy-behind") return confirmation(s);
     if (waiting?.for !== "gate" || rollout.gateMs === null || !s.isDue(since + rollout.gateMs)) return undefined;
-    return [advance(s.deployment, "gate-expired", "rolling-back", { reason: `nobody approved it within ${rollout.gateMs / 1_000} s` })];
+    return [
+      advance(s.deployment, "gate-expired", "rolling-back", { reason: `nobody approved it within ${rollout.gateMs / 1_000} s` }),
+    ];
   },
 
   holding({ world, service, deployment, isDue }, { ready, size }) {
@@ -96,13 +106,20 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
     const isInDoubt = stage?.judged?.verdict === "worse" || (ready.length === 0 && size > 0);
     // Services that are released together keep their way back until all have come this far.
     const waits = siblingsOf(world, deployment).some(({ row }) => !["holding", "draining", "completed"].includes(phaseOf(row)));
-    return !isInDoubt && !waits && isDue((stage?.since ?? since) + rollout.holdMs) ? release(service.id, deployment, "hold-elapsed") : undefined;
+    return !isInDoubt && !waits && isDue((stage?.since ?? since) + rollout.holdMs)
+      ? release(service.id, deployment, "hold-elapsed")
+      : undefined;
   },
 
   "rolling-back"({ world, service, sides, deployment, isRouted, isDue }, candidate) {
     const { stable, running } = sides;
     const { since, rollout, reason: why } = deployment.row;
-    const needs = stable === undefined || service.row.removing ? 0 : stable.workload === candidate.workload ? stable.size : Math.min(1, stable.size);
+    const needs =
+      stable === undefined || service.row.removing
+        ? 0
+        : stable.workload === candidate.workload
+          ? stable.size
+          : Math.min(1, stable.size);
     if ((stable?.ready.length ?? 0) >= needs)
       return isRouted && hasOnly(world, service.id, running) ? [advance(deployment, "rolled-back", "rolled-back")] : undefined;
     // A broken stable release must not hold up its replacement.
@@ -110,7 +127,10 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
     if (!isAwaited && !isDue(since + rollout.deadlineMs)) return undefined;
     const stays = running.length > 1;
     const reason = `${why}; the release before is not healthy either${stays ? ", so this one serves on" : ""}`;
-    return [advance(deployment, "stable-unhealthy", "failed", { reason }), ...(stays ? [ServiceReleased.of(service.id, { release: candidate.release })] : [])];
+    return [
+      advance(deployment, "stable-unhealthy", "failed", { reason }),
+      ...(stays ? [ServiceReleased.of(service.id, { release: candidate.release })] : []),
+    ];
   },
 };
 

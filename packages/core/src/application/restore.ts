@@ -36,7 +36,8 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
     return decoded(Desired, rest, (desired) => {
       if (now !== undefined && now.tenant !== desired.tenant) return "its tenant cannot change";
       if (now !== undefined && isSameJson(unnumbered(wantedOf(now)), unnumbered(desired))) return [];
-      const fault = stepsFault(desired.settings.rollout.steps) ?? (desired.release && specFaults(desired.release.spec)[0]?.message);
+      const fault =
+        stepsFault(desired.settings.rollout.steps) ?? (desired.release && specFaults(desired.release.spec)[0]?.message);
       return fault ?? [ServiceRestored.of(id, desired), ...(removing === true ? [removal] : [])];
     });
   },

@@ -117,7 +117,9 @@ export const deploymentRoutes = routeGroup("deployments", "Releases on their way
     success: DeploymentShown,
     read: (world, { params: { id }, caller, now }) => {
       const [service, deployment] = [visibleService(world, caller, serviceOf(id)), world.get(deployments, id)];
-      return service === undefined || deployment === undefined ? noDeployment(id) : showDeployment(world, service, deployment, now);
+      return service === undefined || deployment === undefined
+        ? noDeployment(id)
+        : showDeployment(world, service, deployment, now);
     },
   }),
   traffic: route({

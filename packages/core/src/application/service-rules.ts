@@ -1,11 +1,11 @@
 /** Scaling, going back to an earlier release, removal, and the leader's steps. */
 import { DeploymentRequested } from "../deployment/events.ts";
-import { deployments, deploymentsOf } from "../deployment/state.ts";
+import { deploymentsOf } from "../deployment/state.ts";
 import { reject, type Command, type Decide, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
 import type { Identity } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { actorRefusal } from "../operator/decide.ts";
-import { deploymentId, runsTheSame } from "../release/release.ts";
+import { deploymentId, runsTheSame, type Release } from "../release/release.ts";
 import { fastRollout } from "../release/rollout.ts";
 import { visibleWorkload } from "../scheduler/visibility.ts";
 import { specRefusal } from "../tenant/policy.ts";
@@ -26,8 +26,13 @@ export const serviceRules = [
     withService(({ id, row }, { total, floor = row.floor, cause }, world, { actor }) => {
       const least = row.settings.minAvailable ?? 0;
       if (Math.min(total, floor) < least)
-        return reject("conflict", `the blueprint of ${id} has min_available = ${least}`, "lower it there first, then: aether deploy FILE");
-      if (total < floor) return reject("conflict", `${id} has a floor of ${floor} instances`, `aether scale ${id} --instances N sets it`);
+        return reject(
+          "conflict",
+          `the blueprint of ${id} has min_available = ${least}`,
+          "lower it there first, then: aether deploy FILE",
+        );
+      if (total < floor)
+        return reject("conflict", `${id} has a floor of ${floor} instances`, `aether scale ${id} --instances N sets it`);
       if (total === row.total && floor === row.floor) return { events: [] };
       const refusal = total > row.total && row.stable !== null ? specRefusal(world, actor, row.stable.spec) : null;
       return refusal ?? { events: [ServiceScaled.of(id, { total, floor, cause })] };
@@ -35,10 +40,10 @@ export const serviceRules = [
   ),
   commands.RevertService.decidedBy(
     withService(({ id, row }, { to }, world, context) => {
-      const [open] = deploymentsOf(world, id, "open").filter((each) => each.row.state !== "draining");
-      if (open !== undefined) return reject("conflict", `${open.id} is ${open.row.state}`, `to take that back: aether deploy rollback ${open.id}`);
-      const named = to === undefined ? undefined : world.get(deployments, deploymentId(id, to))?.row;
-      const earlier = named?.state === "completed" ? named.release : (to ?? row.previous?.number) === row.previous?.number ? row.previous : null;
+      const open = deploymentsOf(world, id, "open").find((each) => each.row.state !== "draining");
+      if (open !== undefined)
+        return reject("conflict", `${open.id} is ${open.row.state}`, `to take that back: aether deploy rollback ${open.id}`);
+      const earlier = earlierRelease(world, { id, row }, to);
       if (earlier === null) {
         const message = to === undefined ? `${id} has no earlier release` : `${id} has no completed release ${to}`;
         return reject("not_found", message, `see: aether deploy history ${id}`);
@@ -48,7 +53,12 @@ export const serviceRules = [
       const release = numbered(world, id, earlier);
       const deployment = deploymentId(id, release.number);
       const request = { cause: "rollback", release, rollout: fastRollout(row.settings.rollout), together: [] } as const;
-      return releaseRefusal(world, context, id, release) ?? { events: [DeploymentRequested.of(deployment, request)], answer: { deployment } };
+      return (
+        releaseRefusal(world, context, id, release) ?? {
+          events: [DeploymentRequested.of(deployment, request)],
+          answer: { deployment },
+        }
+      );
     }),
   ),
   commands.RemoveService.decidedBy((world, { id }, context) => {
@@ -62,11 +72,27 @@ export const serviceRules = [
   }),
 ];
 
-function withService<C extends Command>(rule: (service: Service, command: C, world: World, context: DecideContext) => Decision): Decide<C> {
+/** Only one that has completed. After a restore into a new cluster no deployment is on record. */
+function earlierRelease(
+  world: World,
+  { id, row: { stable, previous } }: Pick<Service, "id" | "row">,
+  to: number | undefined,
+): Release | null {
+  const all = deploymentsOf(world, id).map(({ row }) => row);
+  const isWanted = ({ number }: Release): boolean => (to === undefined ? number !== stable?.number : number === to);
+  const hasFailed = all.some(({ release, state }) => release.number === previous?.number && state === "failed");
+  const completed = all.filter(({ state }) => state === "completed").map(({ release }) => release);
+  return [...(previous === null || hasFailed ? [] : [previous]), ...completed].find(isWanted) ?? null;
+}
+
+function withService<C extends Command>(
+  rule: (service: Service, command: C, world: World, context: DecideContext) => Decision,
+): Decide<C> {
   return (world, command, context) => {
     const service = visibleService(world, context.actor, command.id);
     if (service === undefined) return noService(world, context.actor, command.id);
-    if (service.row.removing) return reject("conflict", `${command.id} is being removed`, "when that has ended: aether deploy FILE");
+    if (service.row.removing)
+      return reject("conflict", `${command.id} is being removed`, "when that has ended: aether deploy FILE");
     return actorRefusal(world, context) ?? rule(service, command, world, context);
   };
 }

@@ -14,8 +14,8 @@ export const DeployPlan = Schema.Struct({
   services: Schema.Array(
     Schema.Struct({
       name: Text,
-      /** `amend`: without new instances. `under-way`: this release is being deployed already. `revert` is never answered. */
-      action: Schema.Literals(["release", "amend", "under-way", "revert", "none"]),
+      /** `amend`: without new instances. `under-way`: this release is being deployed already. */
+      action: Schema.Literals(["release", "amend", "under-way", "none"]),
       deployment: maybe(Text),
       /** Fields in which it differs from the stable release. */
       changes: Texts,
@@ -72,7 +72,16 @@ export const DeploymentShown = named(
     candidate: maybe(SideShown),
     /** The last that was recorded. */
     judgement: maybe(Judgement),
-    timeline: Schema.Array(Schema.Struct({ at: Count, by: maybe(Text), what: Text, step: Count, text: Text, judgement: Schema.optionalKey(Judgement) })),
+    timeline: Schema.Array(
+      Schema.Struct({
+        at: Count,
+        by: maybe(Text),
+        what: Text,
+        step: Count,
+        text: Text,
+        judgement: Schema.optionalKey(Judgement),
+      }),
+    ),
   }),
 );
 export type DeploymentShown = typeof DeploymentShown.Type;

@@ -23,7 +23,15 @@ export function showService(world: World, service: Service, now: number): Servic
     application,
     tenant,
     stage,
-    state: removing ? "removing" : isDeploying ? "deploying" : stable === null ? "empty" : short === undefined ? "running" : "degraded",
+    state: removing
+      ? "removing"
+      : isDeploying
+        ? "deploying"
+        : stable === null
+          ? "empty"
+          : short === undefined
+            ? "running"
+            : "degraded",
     release: stable?.number ?? null,
     version: stable?.version ?? null,
     previous: previous?.number ?? null,
@@ -83,5 +91,12 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
 function showSide(side: Side, { candidate, running, split }: Sides): SideShown {
   const { release, workload, ready, size } = side;
   const share = side === candidate ? (split ?? 0) : whole - (split ?? 0);
-  return { release: release.number, version: release.version, workload, ready: ready.length, desired: running.includes(side) ? size : 0, share };
+  return {
+    release: release.number,
+    version: release.version,
+    workload,
+    ready: ready.length,
+    desired: running.includes(side) ? size : 0,
+    share,
+  };
 }

@@ -37,7 +37,13 @@ export function sidesOf(world: World, service: Service): Sides {
   const row = deployment?.row.state === "draining" ? undefined : deployment?.row;
   const stable = release === null ? undefined : sideOf(world, service.id, release, stableSize(total, row));
   const candidate = row && sideOf(world, service.id, row.release, instancesFor(total, stepOf(row).size));
-  const only = (side: Side | undefined): Sides => ({ deployment, stable, candidate, running: side === undefined ? [] : [side], split: null });
+  const only = (side: Side | undefined): Sides => ({
+    deployment,
+    stable,
+    candidate,
+    running: side === undefined ? [] : [side],
+    split: null,
+  });
   if (removing) return only(undefined);
   if (row === undefined || candidate === undefined) return only(stable);
   const isShared = stable?.workload === candidate.workload;
@@ -45,11 +51,19 @@ export function sidesOf(world: World, service: Service): Sides {
     if (isShared || stable === undefined) return { ...only(candidate), split: row.split };
     const isAlone = (side: Side, other: Side): boolean => side.ready.length > 0 && other.ready.length === 0;
     // A candidate that has not been given traffic does not get it by the stable side's failure.
-    const split = row.split === null || row.split === 0 ? row.split : isAlone(stable, candidate) ? 0 : isAlone(candidate, stable) ? whole : row.split;
+    const split =
+      row.split === null || row.split === 0
+        ? row.split
+        : isAlone(stable, candidate)
+          ? 0
+          : isAlone(candidate, stable)
+            ? whole
+            : row.split;
     return { ...only(stable), running: [stable, candidate], split };
   }
   // Traffic stays where healthy instances are.
-  const standsIn = !isShared && stable?.ready.length === 0 && stable.size > 0 && candidate.ready.length > 0 && (row.split ?? 0) > 0;
+  const standsIn =
+    !isShared && stable?.ready.length === 0 && stable.size > 0 && candidate.ready.length > 0 && (row.split ?? 0) > 0;
   return standsIn ? { ...only(stable), running: [stable, candidate], split: whole } : only(stable);
 }
 
@@ -62,7 +76,9 @@ function sideOf(world: World, service: string, release: Release, size: number): 
   const workload = workloadName(service, release);
   const owner = world.get(workloads, workload)?.row;
   if (owner?.spec.service !== service) return { release, workload, size, placements: [], ready: [] };
-  const revisions = [owner, ...owner.earlier].map(({ revision }) => revision).filter((each) => isSameJson(templateAt(owner, each), release.spec.template));
+  const revisions = [owner, ...owner.earlier]
+    .map(({ revision }) => revision)
+    .filter((each) => isSameJson(templateAt(owner, each), release.spec.template));
   const own = world.by(placements, "workload", workload).filter(({ row }) => revisions.includes(row.revision));
   return { release, workload, size, placements: own, ready: newestReady(world, own, size) };
 }

@@ -24,7 +24,11 @@ export const services: Table<ServiceRow, "application" | "tenant" | "artifact"> 
     application: ({ application }) => [application],
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
     artifact: ({ stable, previous, restored }) => [
-      ...new Set([stable, previous, restored].flatMap((each) => (each === null ? [] : artifactsOf(each.spec.template).map(({ digest }) => digest)))),
+      ...new Set(
+        [stable, previous, restored].flatMap((each) =>
+          each === null ? [] : artifactsOf(each.spec.template).map(({ digest }) => digest),
+        ),
+      ),
     ],
   },
 };
@@ -36,10 +40,20 @@ export function visibleService(world: World, caller: Pick<Identity, "name">, nam
 
 const fresh = { stable: null, previous: null, restored: null, scaled: null, removing: false } as const;
 
-export function evolveService(row: ServiceRow | undefined, event: ServiceEvent, { at, actor }: EventContext): ServiceRow | undefined {
+export function evolveService(
+  row: ServiceRow | undefined,
+  event: ServiceEvent,
+  { at, actor }: EventContext,
+): ServiceRow | undefined {
   if (event.type === "ServiceDeclared") {
     const { application, tenant, stage, settings } = event;
-    return { ...(row ?? { ...fresh, total: settings.instances, floor: floorOf(settings) }), application, tenant, stage, settings };
+    return {
+      ...(row ?? { ...fresh, total: settings.instances, floor: floorOf(settings) }),
+      application,
+      tenant,
+      stage,
+      settings,
+    };
   }
   if (event.type === "ServiceRestored") {
     const { type: _type, v: _v, id: _id, release, ...declared } = event;

@@ -13,7 +13,8 @@ import { visibleService } from "./state.ts";
 
 const nothing: Decision = { events: [] };
 
-export const noDeployment = (id: string): Rejection => reject("not_found", `there is no deployment ${id}`, "see: aether deploy list");
+export const noDeployment = (id: string): Rejection =>
+  reject("not_found", `there is no deployment ${id}`, "see: aether deploy list");
 
 export const visibleDeployment = (world: World, caller: Identity, id: string): Deployment | undefined =>
   visibleService(world, caller, serviceOf(id)) && world.get(deployments, id);
@@ -35,14 +36,17 @@ export const steeringRules = [
     withDeployment((deployment, { reason }) => {
       if (deployment.row.state === "waiting") return nothing;
       if (!allows(deployment.row.state, "pause-requested")) return illegal(deployment, "paused");
-      return { events: [advance(deployment, "pause-requested", "waiting", { waitsFor: "paused", reason: noted("paused", reason) })] };
+      return {
+        events: [advance(deployment, "pause-requested", "waiting", { waitsFor: "paused", reason: noted("paused", reason) })],
+      };
     }),
   ),
   commands.ResumeDeployment.decidedBy(
     withDeployment((deployment, { reason }) => {
       const { id, row } = deployment;
       if (row.waiting === null) return allows(row.state, "pause-requested") ? nothing : illegal(deployment, "resumed");
-      if (row.waiting.for === "gate") return reject("illegal_transition", `${id} waits at a gate`, `to open it: aether deploy promote ${id}`);
+      if (row.waiting.for === "gate")
+        return reject("illegal_transition", `${id} waits at a gate`, `to open it: aether deploy promote ${id}`);
       return { events: [advance(deployment, "resume-requested", row.waiting.in, { reason: noted("resumed", reason) })] };
     }),
   ),
@@ -57,7 +61,8 @@ export const steeringRules = [
     withDeployment((deployment, { reason }) => {
       const { id, row } = deployment;
       if (row.state === "draining" || row.state === "completed") return nothing;
-      if (phaseOf(row) === "holding") return { events: release(serviceOf(id), deployment, "completed-by-request", noted("completed by request", reason)) };
+      if (phaseOf(row) === "holding")
+        return { events: release(serviceOf(id), deployment, "completed-by-request", noted("completed by request", reason)) };
       if (!allows(row.state, "promoted")) return illegal(deployment, "completed");
       const hint = `first give it all requests: aether deploy promote ${id} --full`;
       return reject("illegal_transition", `${id} has only ${percentText(row.confirmed ?? 0)} of the traffic`, hint);
@@ -68,14 +73,20 @@ export const steeringRules = [
 /** No events if it is too late, or it is on its way back already. */
 export function abort(deployment: Deployment, reason: string): readonly DomainEvent[] {
   if (deployment.row.state === "queued") return [advance(deployment, "cancelled", "cancelled", { reason })];
-  return allows(deployment.row.state, "rollback-requested") ? [advance(deployment, "rollback-requested", "rolling-back", { reason })] : [];
+  return allows(deployment.row.state, "rollback-requested")
+    ? [advance(deployment, "rollback-requested", "rolling-back", { reason })]
+    : [];
 }
 
 const noted = (what: string, reason = ""): string => (reason === "" ? what : `${what}: ${reason}`);
 
 function illegal({ id, row }: Deployment, done: string): Rejection {
   const back = `to go back to the release before: aether rollback ${serviceOf(id)}`;
-  const hints: Partial<Record<State, string>> = { holding: `to end the hold: aether deploy complete ${id}`, draining: back, completed: back };
+  const hints: Partial<Record<State, string>> = {
+    holding: `to end the hold: aether deploy complete ${id}`,
+    draining: back,
+    completed: back,
+  };
   const usual = isFinal(row.state) ? "to try again: aether deploy FILE" : `follow it: aether deploy status ${id} --watch`;
   return reject("illegal_transition", `${id} is ${row.state}, and cannot be ${done}`, hints[phaseOf(row)] ?? usual);
 }

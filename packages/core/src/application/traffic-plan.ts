@@ -22,8 +22,17 @@ export function routingOf(world: World, { id, row }: Service, { deployment, stab
     weight: second === undefined ? whole : side === second ? (split ?? 0) : whole - (split ?? 0),
     instances: isHidden ? [] : listed(world, id, side),
   }));
-  const plain = { tenant: row.tenant, routes, sides: routes.length === 0 ? [] : sides, rules: [], sticky: null, drain, concurrency };
-  if (routes.length === 0 || first === undefined || second === undefined || deployment === undefined || split === null) return plain;
+  const plain = {
+    tenant: row.tenant,
+    routes,
+    sides: routes.length === 0 ? [] : sides,
+    rules: [],
+    sticky: null,
+    drain,
+    concurrency,
+  };
+  if (routes.length === 0 || first === undefined || second === undefined || deployment === undefined || split === null)
+    return plain;
   const rules: Rule[] = [
     { by: "header", name: sideHeader, value: "stable", side: first.workload },
     { by: "header", name: sideHeader, value: "candidate", side: second.workload },

@@ -40,7 +40,9 @@ function consequence(deployment: Deployment, stage: Stage, { verdict, why }: Jud
   // The sides of an experiment get different visitors, and are meant to differ.
   const isExperiment = stepOf(row).observeMs === null;
   if (verdict === "broken" || (verdict === "worse" && isSecond && !isExperiment))
-    return advance(deployment, "stage-failed", "rolling-back", { reason: `${verdict === "worse" ? "worse twice in a row" : verdict}: ${why}` });
+    return advance(deployment, "stage-failed", "rolling-back", {
+      reason: `${verdict === "worse" ? "worse twice in a row" : verdict}: ${why}`,
+    });
   const end = stageEnd(row);
   if (now < end || verdict === "worse") return undefined;
   if (verdict === "fine") return advance(deployment, "stage-passed", "preparing", { step: row.step + 1 });

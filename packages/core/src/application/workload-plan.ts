@@ -38,7 +38,8 @@ export function workloadEventsOf(world: World, service: Service, running: readon
 export const hasOnly = (world: World, service: string, running: readonly Side[]): boolean =>
   retiredOf(world, service, running).every(
     ({ id, row }) =>
-      isRemoved(row.wanted) && world.by(placements, "workload", id).every((each) => each.row.ended !== null || presenceOf(world, each.row) !== "present"),
+      isRemoved(row.wanted) &&
+      world.by(placements, "workload", id).every((each) => each.row.ended !== null || presenceOf(world, each.row) !== "present"),
   );
 
 const retiredOf = (world: World, service: string, running: readonly Side[]): readonly Workload[] =>
@@ -48,20 +49,38 @@ function sized(world: World, { id: service, row }: Service, { workload, release,
   const now = world.get(workloads, workload)?.row;
   if (now !== undefined && (now.spec.service !== service || obstacle(now, release.spec) !== undefined)) return [];
   const active = activeOf(world, workload);
-  const leaving = undrained(world, service, active.filter((each) => Number(each.row.slot) >= size));
+  const leaving = undrained(
+    world,
+    service,
+    active.filter((each) => Number(each.row.slot) >= size),
+  );
   const replicas = Math.max(size, ...leaving.map((each) => Number(each.row.slot) + 1));
   const { minAvailable } = row.settings;
-  const spec = { ...specFor(service, release, replicas), ...(minAvailable !== null && { maxUnavailable: Math.max(1, size - minAvailable) }) };
+  const spec = {
+    ...specFor(service, release, replicas),
+    ...(minAvailable !== null && { maxUnavailable: Math.max(1, size - minAvailable) }),
+  };
 
   const serials = new Map(newestReady(world, active, size).map((each) => [each.row.slot, each.row.serial]));
   const replaced = active.filter((each) => each.row.serial < (serials.get(each.row.slot) ?? 0));
-  const stops = drainedOf(world, service, replaced.map(({ id }) => id)).map((id) => PlacementStopOrdered.of(id, { reason: "replaced" }));
+  const stops = drainedOf(
+    world,
+    service,
+    replaced.map(({ id }) => id),
+  ).map((id) => PlacementStopOrdered.of(id, { reason: "replaced" }));
   return [...eventsTo(workload, now, { spec, state: "running" }), ...stops];
 }
 
-const activeOf = (world: World, workload: string): readonly Placement[] => world.by(placements, "workload", workload).filter(({ row }) => isActive(row));
+const activeOf = (world: World, workload: string): readonly Placement[] =>
+  world.by(placements, "workload", workload).filter(({ row }) => isActive(row));
 
 function undrained(world: World, service: string, all: readonly Placement[]): readonly Placement[] {
-  const drained = new Set(drainedOf(world, service, all.map(({ id }) => id)));
+  const drained = new Set(
+    drainedOf(
+      world,
+      service,
+      all.map(({ id }) => id),
+    ),
+  );
   return all.filter(({ id }) => !drained.has(id));
 }

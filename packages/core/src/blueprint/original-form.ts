@@ -40,7 +40,8 @@ class Translator {
     if (security !== undefined) this.warnings.push("[security] has no effect: a service checks its callers itself");
     if (tree["id"] !== undefined) {
       const [, artifactId, version] = (typeof tree["id"] === "string" && coordinates.exec(tree["id"])) || [];
-      if (artifactId === undefined) this.#fault(["id"], "id must be GROUP:NAME:VERSION", 'for example: id = "org.example:shop:1.0.0"');
+      if (artifactId === undefined)
+        this.#fault(["id"], "id must be GROUP:NAME:VERSION", 'for example: id = "org.example:shop:1.0.0"');
       this.#move(tree, [], "id", "name", () => nameOf(artifactId ?? "id"));
       if (version !== undefined) tree["version"] ??= version;
     }

@@ -39,7 +39,9 @@ export function applyStage({ stages = {}, ...tree }: Table, stage: string | unde
       message: `there is no service ${name}`,
       hint: `did you mean ${nearest(name, names) ?? names.join(" or ")}?`,
     }));
-  const staged = services.map((each, at) => (Object.hasOwn(overrides, names[at] ?? "") ? laid(each, overrides[names[at] ?? ""]) : each));
+  const staged = services.map((each, at) =>
+    Object.hasOwn(overrides, names[at] ?? "") ? laid(each, overrides[names[at] ?? ""]) : each,
+  );
   return {
     tree: { ...(laid(tree, rest) as Table), ...(staged.length > 0 && { services: staged }) },
     faults,

@@ -13,7 +13,9 @@ const usualCanary = [
 ];
 
 /** The steps before the last one, which is always 100 %. */
-const strategies: Readonly<Record<Strategy, { readonly holdMs: number; steps(table: DeploymentTable): readonly Step[] }>> = {
+const strategies: Readonly<
+  Record<Strategy, { readonly holdMs: number; readonly steps: (table: DeploymentTable) => readonly Step[] }>
+> = {
   immediate: { holdMs: 0, steps: () => [] },
   rolling: {
     holdMs: minuteMs,
@@ -31,7 +33,8 @@ const strategies: Readonly<Record<Strategy, { readonly holdMs: number; steps(tab
   ab: {
     holdMs: 5 * minuteMs,
     steps: ({ header, cookie, percent }) => {
-      if (header === undefined && cookie === undefined) return [{ ...stepAt(shareOf(percent ?? 50), null), size: shareOf(percent || 50) }];
+      if (header === undefined && cookie === undefined)
+        return [{ ...stepAt(shareOf(percent ?? 50), null), size: shareOf(percent || 50) }];
       // Nobody knows how many requests match.
       return [{ ...stepAt(shareOf(percent ?? 0), null), size: Math.max(shareOf(percent ?? 0), whole / 4) }];
     },

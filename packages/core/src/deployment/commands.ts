@@ -21,4 +21,8 @@ export const CompleteDeployment = defineCommand({ ...operator, type: "CompleteDe
 /** `stage` names the stage that was measured. A command for another one changes nothing. */
 const leader = { roles: ["member"], id: DeploymentId } as const;
 export const NoteCounters = defineCommand({ ...leader, type: "NoteCounters", fields: { stage: Index, readings: Readings } });
-export const JudgeDeployment = defineCommand({ ...leader, type: "JudgeDeployment", fields: { stage: Index, stable: Traffic, candidate: Traffic } });
+export const JudgeDeployment = defineCommand({
+  ...leader,
+  type: "JudgeDeployment",
+  fields: { stage: Index, stable: Traffic, candidate: Traffic },
+});

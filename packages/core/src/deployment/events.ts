@@ -46,5 +46,11 @@ export const DeploymentCountersNoted = defineEvent({ ...first, type: "Deployment
 export const DeploymentJudged = defineEvent({ ...first, type: "DeploymentJudged", fields: Judgement.fields });
 export const DeploymentForgotten = defineEvent({ ...first, type: "DeploymentForgotten", fields: {} });
 
-export const deploymentEvents = [DeploymentRequested, DeploymentAdvanced, DeploymentCountersNoted, DeploymentJudged, DeploymentForgotten];
+export const deploymentEvents = [
+  DeploymentRequested,
+  DeploymentAdvanced,
+  DeploymentCountersNoted,
+  DeploymentJudged,
+  DeploymentForgotten,
+];
 export type DeploymentEvent = EventOf<(typeof deploymentEvents)[number]>;

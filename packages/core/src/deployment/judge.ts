@@ -48,8 +48,10 @@ export function judge(stableTraffic: Traffic, candidateTraffic: Traffic, limits:
   if (requests >= requestsMin && errors / requests >= brokenRate && stableRate < soundRate) return say("broken", failed);
   if (isUnlikely(errors, errorsMin, requests * (compares ? Math.max(errorRateMin, 2 * stableRate) : limits.maxErrorRate / whole)))
     return say("worse", failed);
-  if (isUnlikely(slow, slowMin, requests * slowRate)) return say("worse", `${slow} of ${requests} requests took over ${slowMs} ms`);
-  if (requests < limits.minRequests) return say("little-traffic", `${requests} of the ${limits.minRequests} requests that it needs`);
+  if (isUnlikely(slow, slowMin, requests * slowRate))
+    return say("worse", `${slow} of ${requests} requests took over ${slowMs} ms`);
+  if (requests < limits.minRequests)
+    return say("little-traffic", `${requests} of the ${limits.minRequests} requests that it needs`);
   if (exceeds(stableTraffic, limits) && exceeds(candidateTraffic, limits))
     return say("stable-unhealthy", "both sides are beyond the blueprint's limits");
   return say("fine", `${errors} of ${requests} requests failed`);
@@ -70,15 +72,18 @@ function countsOf(traffic: Traffic, slowMs: number | null): Counts {
   return { requests: traffic.requests, errors: traffic.errors, slow, p95Ms: p95Ms === Infinity ? null : p95Ms };
 }
 
-const isUnlikely = (seen: number, least: number, mean: number): boolean => seen >= least && seen > mean && poissonTail(seen, mean) < chanceMax;
+const isUnlikely = (seen: number, least: number, mean: number): boolean =>
+  seen >= least && seen > mean && poissonTail(seen, mean) < chanceMax;
 
 /** P(X ≥ count) for a Poisson variable whose mean is below `count`. Summed upwards from `count`, where the terms only fall. */
 export function poissonTail(count: number, mean: number): number {
   if (mean === 0) return 0;
   // ln(count!) by Stirling's series, which is good to 7 digits from 5 on.
-  const lnFactorial = count * Math.log(count) - count + Math.log(2 * Math.PI * count) / 2 + 1 / (12 * count) - 1 / (360 * count ** 3);
+  const lnFactorial =
+    count * Math.log(count) - count + Math.log(2 * Math.PI * count) / 2 + 1 / (12 * count) - 1 / (360 * count ** 3);
   let sum = 0;
-  for (let [k, term] = [count, Math.exp(count * Math.log(mean) - mean - lnFactorial)]; term > sum * 1e-9; term *= mean / ++k) sum += term;
+  for (let [k, term] = [count, Math.exp(count * Math.log(mean) - mean - lnFactorial)]; term > sum * 1e-9; term *= mean / ++k)
+    sum += term;
   return sum;
 }
 

@@ -81,14 +81,33 @@ type Details = Partial<Pick<typeof DeploymentAdvanced.Type, "step" | "waitsFor" 
 
 export function advance({ id, row }: Deployment, trigger: Trigger, state: State, { reason = "", ...details }: Details = {}) {
   if (!allows(row.state, trigger, state)) throw new Error(`${trigger} does not lead from ${row.state} to ${state}`);
-  return DeploymentAdvanced.of(id, { trigger, state, step: row.step, ...details, reason: reason.slice(0, reasonCharsMax).toWellFormed() });
+  return DeploymentAdvanced.of(id, {
+    trigger,
+    state,
+    step: row.step,
+    ...details,
+    reason: reason.slice(0, reasonCharsMax).toWellFormed(),
+  });
 }
 
-export function evolveDeployment(row: DeploymentRow | undefined, event: DeploymentEvent, context: EventContext): DeploymentRow | undefined {
+export function evolveDeployment(
+  row: DeploymentRow | undefined,
+  event: DeploymentEvent,
+  context: EventContext,
+): DeploymentRow | undefined {
   const { at, actor } = context;
   if (event.type === "DeploymentRequested") {
     const { cause, release, rollout, together } = event;
-    const start = { state: "queued", since: at, step: 0, approved: -1, waiting: null, split: null, confirmed: null, stage: null } as const;
+    const start = {
+      state: "queued",
+      since: at,
+      step: 0,
+      approved: -1,
+      waiting: null,
+      split: null,
+      confirmed: null,
+      stage: null,
+    } as const;
     return { cause, release, rollout, together, by: actor.name, requestedAt: at, from: null, ...start, reason: "", timeline: [] };
   }
   if (row === undefined) throw new Error(`${event.type} of deployment ${event.id}, which does not exist`);
@@ -131,7 +150,11 @@ function advanced(row: DeploymentRow, event: typeof DeploymentAdvanced.Type, con
   };
 }
 
-function stageAfter({ stage, waiting }: DeploymentRow, { trigger, state }: typeof DeploymentAdvanced.Type, { at, index }: EventContext): Stage | null {
+function stageAfter(
+  { stage, waiting }: DeploymentRow,
+  { trigger, state }: typeof DeploymentAdvanced.Type,
+  { at, index }: EventContext,
+): Stage | null {
   const isRepeated = trigger === "resume-requested" && waiting?.for !== "paused" && state === "observing";
   if (trigger === "routing-confirmed" || isRepeated) return { id: index, since: at, baseline: null, judged: null };
   // What a person has overruled must not be judged again.

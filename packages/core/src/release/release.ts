@@ -7,7 +7,10 @@ import { WorkloadSpec } from "../workload-spec/spec.ts";
 import { Rollout } from "./rollout.ts";
 
 /** Short enough for "-r" and a number to fit the name of a workload. */
-export const ServiceName = matching(/^[a-z](?:[a-z0-9-]{0,30}[a-z0-9])?$/, "1 to 32 lower-case letters, digits and inner hyphens, a letter first");
+export const ServiceName = matching(
+  /^[a-z](?:[a-z0-9-]{0,30}[a-z0-9])?$/,
+  "1 to 32 lower-case letters, digits and inner hyphens, a letter first",
+);
 export const DeploymentId = matching(/^[a-z][a-z0-9-]{0,31}\.[1-9]\d{0,5}$/, "SERVICE.NUMBER");
 export const ReleaseNumber = between(1, 999_999);
 export const Version = matching(/^\P{Cc}{0,64}$/u, "one line of at most 64 characters");
@@ -58,7 +61,8 @@ export function inPlaceReason({ template: { volumes, singleton, stay, ports } }:
 }
 
 /** Other differences need no new instances. */
-export const runsTheSame = (a: Content, b: Content): boolean => a.inPlace === b.inPlace && isSameJson(a.spec.template, b.spec.template);
+export const runsTheSame = (a: Content, b: Content): boolean =>
+  a.inPlace === b.inPlace && isSameJson(a.spec.template, b.spec.template);
 
 export const isSameContent = (a: Content, b: Content): boolean => isSameJson({ ...a, number: 0 }, { ...b, number: 0 });
 

@@ -70,7 +70,8 @@ export const fastRollout = (usual: Rollout): Rollout => ({
 export function stepsFault(steps: readonly Step[]): string | undefined {
   const last = steps.at(-1);
   if (last?.split !== whole || last.size !== whole) return "the last step must give the candidate all instances and requests";
-  if (steps.some((step, at) => step.split <= (steps[at - 1]?.split ?? -1))) return "each step must have a larger share than the one before";
+  if (steps.some((step, at) => step.split <= (steps[at - 1]?.split ?? -1)))
+    return "each step must have a larger share than the one before";
   return steps.some(({ size, split }) => size === 0 || size < split) ? "a step has too few instances for its share" : undefined;
 }
 

@@ -1,0 +1,146 @@
+/** `aether deploy …`, `aether apps`, `aether scale` and `aether rollback`, as data. */
+import type { CommandSpec, Flag } from "../shell/command.ts";
+import { allOutputs, detach, reason, tableAndJson, timeout, yes } from "../shell/flags.ts";
+
+export const strategies = ["immediate", "rolling", "canary", "blue-green", "ab"] as const;
+
+const target = {
+  name: "name",
+  about: "an application, a service, or a deployment such as web.3",
+  optional: true,
+  completion: "app",
+} as const;
+const following = [detach, timeout("how long to follow it without progress")];
+const wait: Flag = { name: "wait", kind: "switch", about: "follow it through all steps, to its end" };
+const watch: Flag = { name: "watch", short: "w", kind: "switch", about: "keep showing changes" };
+
+const verb = (name: string, summary: string, flags: readonly Flag[] = []): CommandSpec => ({
+  path: ["deploy", name],
+  summary,
+  examples: [
+    { line: ["aether", "deploy", name].join(" "), about: "when one application is being deployed" },
+    { line: ["aether", "deploy", name, "shop"].join(" "), about: "" },
+  ],
+  args: [target],
+  flags: [...flags, reason, ...following],
+  outputs: tableAndJson,
+  load: () => import("./steer.ts"),
+});
+
+export const deployCommands: readonly CommandSpec[] = [
+  {
+    path: ["deploy"],
+    summary: "Release the application that a blueprint describes",
+    about:
+      "It returns when the release is complete, or when its first step has traffic.\n" +
+      "Exit code 1: it was rolled back. docs/blueprint-toml.md has every key.\nA small blueprint:\n\n" +
+      '  name = "shop"\n  [[services]]\n  artifact = "./shop.jar"\n  instances = 3\n  [[services.routes]]\n  host = "shop.example.com"',
+    examples: [
+      { line: "aether deploy blueprint.toml", about: "" },
+      { line: "aether deploy blueprint.toml --strategy canary", about: "5%, 25%, 50%, 100%" },
+      { line: "aether deploy blueprint.toml --dry-run", about: "check it; show the plan" },
+    ],
+    args: [{ name: "file", about: "the blueprint; - for standard input", completion: "file" }],
+    flags: [
+      { name: "strategy", kind: "text", placeholder: "NAME", about: strategies.join(", "), completion: strategies },
+      { name: "stage", kind: "text", placeholder: "NAME", about: "apply the blueprint's [stages.NAME]" },
+      { name: "replace", kind: "switch", about: "first roll back what is under way" },
+      { name: "force", kind: "switch", about: "also release services that have not changed" },
+      { name: "dry-run", kind: "switch", about: "upload and change nothing" },
+      wait,
+      ...following,
+    ],
+    outputs: tableAndJson,
+    load: () => import("./deploy.ts"),
+  },
+  {
+    ...verb("status", "Show a deployment, with both releases side by side"),
+    examples: [
+      { line: "aether deploy status", about: "those under way, or the newest" },
+      { line: "aether deploy status shop --watch", about: "until it has ended" },
+    ],
+    flags: [watch],
+    load: () => import("./status.ts"),
+  },
+  verb("promote", "End the current step or wait, and go to the next", [
+    { name: "full", kind: "switch", about: "go straight to 100%" },
+    { name: "force", kind: "switch", about: "although the candidate was judged worse" },
+    wait,
+  ]),
+  verb("rollback", "Return the traffic to the stable release; stop the candidate"),
+  verb("complete", "End the hold at 100%, and stop the old instances"),
+  verb("pause", "Stay at the current share; a bad release is still rolled back"),
+  verb("resume", "Go on after a pause, or observe the step once more", [wait]),
+  {
+    path: ["deploy", "list"],
+    summary: "Show the newest deployment of each service",
+    examples: [{ line: "aether deploy list", about: "" }],
+    args: [],
+    flags: [{ name: "all", kind: "switch", about: "also the earlier ones" }],
+    outputs: allOutputs,
+    load: () => import("./list.ts"),
+  },
+  {
+    ...verb("history", "Show the last 20 releases of a service"),
+    examples: [{ line: "aether deploy history shop", about: "" }],
+    flags: [],
+    outputs: allOutputs,
+    load: () => import("./list.ts"),
+  },
+  {
+    ...verb("show", "Show a deployment's steps and verdicts, with their counts"),
+    examples: [{ line: "aether deploy show web.3", about: "" }],
+    flags: [],
+    load: () => import("./status.ts"),
+  },
+  {
+    path: ["rollback"],
+    summary: "Take back a deployment, or return to the release before",
+    about:
+      "A deployment under way is rolled back. After a completed one, the earlier\nrelease is started at full size, and gets all traffic in one switch.",
+    examples: [
+      { line: "aether rollback shop", about: "" },
+      { line: "aether rollback web --to 7", about: "a release from aether deploy history" },
+    ],
+    args: [{ ...target, about: "an application or a service" }],
+    flags: [{ name: "to", kind: "integer", placeholder: "RELEASE", about: "the number of a completed release" }, ...following],
+    outputs: tableAndJson,
+    load: () => import("./rollback.ts"),
+  },
+  {
+    path: ["scale"],
+    summary: "Set the number of a service's instances",
+    about: "It is also the floor for scaling by itself. For nodes: aether cluster scale.",
+    examples: [{ line: "aether scale my-service --instances 5", about: "" }],
+    args: [{ name: "service", about: "its name", completion: "app" }],
+    flags: [
+      { name: "instances", short: "n", kind: "integer", placeholder: "N", about: "how many", required: true },
+      reason,
+      ...following,
+    ],
+    outputs: tableAndJson,
+    load: () => import("./scale.ts"),
+  },
+  {
+    path: ["apps"],
+    summary: "Show the applications' services, releases and addresses",
+    examples: [
+      { line: "aether apps", about: "" },
+      { line: "aether apps shop -o wide", about: "one application" },
+    ],
+    args: [{ ...target, about: "an application or a service" }],
+    flags: [watch],
+    outputs: allOutputs,
+    load: () => import("./apps.ts"),
+  },
+  {
+    path: ["apps", "remove"],
+    summary: "Drain an application or a service, and stop it",
+    about: "Its routes and history go; its volumes stay.",
+    examples: [{ line: "aether apps remove shop", about: "asks first" }],
+    args: [{ name: "name", about: "an application or a service", completion: "app" }],
+    flags: [yes, ...following],
+    outputs: tableAndJson,
+    load: () => import("./remove.ts"),
+  },
+];

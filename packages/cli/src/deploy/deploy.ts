@@ -1,0 +1,113 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/api/client-paths";
+import type { DeployPlan } from "@aether/core/application/shapes";
+import { parseBlueprint, type Blueprint } from "@aether/core/blueprint/parse";
+import { declaredService } from "@aether/core/blueprint/service";
+import { decodeToml } from "@aether/core/config/toml-text";
+import { isName, name as nameValue } from "@aether/core/workload-file/values";
+import type { Written } from "../context/api.ts";
+import type { Connection } from "../context/connection.ts";
+import { readContexts } from "../context/contexts.ts";
+import type { Invocation, Run } from "../shell/command.ts";
+import { counted } from "../shell/counted.ts";
+import { exit, usage } from "../shell/failure.ts";
+import { printResult } from "../shell/result.ts";
+import type { Shell } from "../shell/shell.ts";
+import { suggest } from "../shell/suggest.ts";
+import { readTextFile } from "../shell/text-file.ts";
+import { faultsFailure, surroundingsOf, withAbsolutePaths } from "../workload/file.ts";
+import { pinnedSpec } from "../workload/pin.ts";
+import { strategies } from "./commands.ts";
+import { followToConclusion } from "./follow.ts";
+import { withApplications } from "./targets.ts";
+import { stepsText, timeText } from "./text.ts";
+
+/** `aether deploy FILE`. */
+export const run: Run = async (call, shell) => {
+  const blueprint = await readBlueprint(call, shell);
+  const { name } = blueprint;
+  const isDry = call.switched("dry-run");
+  if (isDry && (await readContexts(shell.home)).contexts.length === 0) {
+    printResult(call, shell, { application: name }, `the blueprint of ${name} is valid; there is no cluster to compare it with`);
+    return exit.done;
+  }
+  return withApplications(call, shell, async (connection) => {
+    // What would be refused is refused before anything is uploaded.
+    const planned = await submit(blueprint, connection, call, shell, true);
+    const plan = isDry ? planned : await submit(blueprint, connection, call, shell, false);
+    const result = { application: name, ...plan };
+    for (const service of plan.missing)
+      shell.err(`note: ${service} is not in the blueprint, and runs on; to stop it: aether apps remove ${service}\n`);
+    const ids = plan.services.flatMap(({ deployment }) => deployment ?? []);
+    if (isDry || ids.length === 0) {
+      printResult(call, shell, isDry ? result : { ...result, deployments: [] }, planLines(plan, isDry).join("\n"));
+      return exit.done;
+    }
+    shell.err(`${planLines(plan, false).join("\n")}\n`);
+    return followToConclusion({ connection, call, shell }, ids, call.switched("wait") ? "end" : "rest", result);
+  });
+};
+
+async function readBlueprint(call: Invocation, shell: Shell): Promise<Blueprint> {
+  const [path, stage, written] = [call.arg("file"), call.text("stage"), call.text("strategy")?.toLowerCase()];
+  const strategy = strategies.find((each) => each.replace("-", "") === written?.replaceAll(/[-_/]/g, ""));
+  if (written !== undefined && strategy === undefined)
+    throw usage(
+      `--strategy must be one of ${strategies.join(", ")}`,
+      `for example --strategy ${suggest(written, strategies) ?? "canary"}`,
+    );
+  if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
+  const verb = /[./]/.test(path)
+    ? undefined
+    : suggest(path, ["status", "promote", "rollback", "complete", "pause", "resume", "list", "show", "history"]);
+  const hint = verb === undefined ? "for an example, see: aether deploy --help" : `did you mean: aether deploy ${verb}`;
+  if (/\.jar$/i.test(path)) throw usage("that is a program, not a blueprint", hint);
+  const text = await readTextFile(path, { what: "the blueprint", hint, decode: decodeToml });
+  const parsed = parseBlueprint(text, surroundingsOf(path, shell.env), { stage, strategy });
+  if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/blueprint-toml.md");
+  for (const warning of parsed.ok.warnings) shell.err(`warning: ${warning}\n`);
+  return {
+    ...parsed.ok,
+    services: parsed.ok.services.map((each) => ({ ...each, workload: withAbsolutePaths(path, each.workload) })),
+  };
+}
+
+async function submit(
+  { name, tenant, services: parsed }: Blueprint,
+  connection: Connection,
+  call: Invocation,
+  shell: Shell,
+  dryRun: boolean,
+): Promise<DeployPlan> {
+  const services = [];
+  for (const service of parsed)
+    services.push(declaredService(service, await pinnedSpec(service.workload, connection, shell, !dryRun)));
+  const body = {
+    tenant,
+    stage: call.text("stage"),
+    services,
+    replace: call.switched("replace"),
+    force: call.switched("force"),
+    dryRun,
+  };
+  const written = await connection.api.call<Written>("PUT", apiPaths.applications.deploy(name), {
+    body,
+    idempotencyKey: randomUUID(),
+  });
+  return written.answer as DeployPlan;
+}
+
+function planLines({ services, replaced }: DeployPlan, isDry: boolean): readonly string[] {
+  const is = isDry ? "would be" : "is";
+  const lines = services.map(({ name, action, deployment, changes, total, rollout: { strategy, steps, holdMs } }) => {
+    const [size, changed] = [counted(total, "instance"), changes.length === 0 ? "" : `; changed: ${changes.join(", ")}`];
+    const hold = holdMs === 0 ? "" : `, then a hold of ${timeText(holdMs)}`;
+    return {
+      none: `${name} needs no new release; it has ${size}`,
+      amend: `${name} ${is} updated without a new release; it has ${size}${changed}`,
+      "under-way": `${name} is being released already, as ${deployment}`,
+      release: `${name} ${is} released as ${deployment}, with ${size}${changed}\n  ${strategy}: ${stepsText(steps)}${hold}`,
+    }[action];
+  });
+  return [...replaced.map((id) => `${id} ${is} rolled back`), ...lines];
+}

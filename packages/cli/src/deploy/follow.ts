@@ -1,0 +1,123 @@
+/** Follows deployments until they rest or end, and says what came of them. */
+import type { DeploymentShown } from "@aether/core/application/shapes";
+import { isFinal } from "@aether/core/deployment/transitions";
+import type { Connection } from "../context/connection.ts";
+import { isOutage } from "../context/https-api.ts";
+import { orNull, readWorkload } from "../placement/read.ts";
+import type { Invocation } from "../shell/command.ts";
+import { exit, Failure } from "../shell/failure.ts";
+import { follow } from "../shell/progress.ts";
+import type { Shell } from "../shell/shell.ts";
+import { waitFor, type Probed } from "../shell/wait.ts";
+import { logTail } from "../workload/conclusion.ts";
+import { readDeployment, readService } from "./targets.ts";
+import { nextText, stateText } from "./text.ts";
+
+export interface Following {
+  readonly connection: Connection;
+  readonly call: Invocation;
+  readonly shell: Shell;
+}
+
+/** `rest`: until time or a person must pass. `back`: to the end, and a rollback is what was asked for. */
+export type Goal = "rest" | "end" | "back";
+
+/** Waits through a change of leader. `probe` gives the text of its progress, or the result. */
+export async function followUntil<A>(
+  { call, shell }: Following,
+  what: string,
+  hint: string,
+  usualMs: number,
+  probe: () => Promise<Probed<A>>,
+): Promise<A> {
+  const progress = follow(shell);
+  let last = "";
+  try {
+    const withinMs = call.duration("timeout") ?? usualMs;
+    return await waitFor({ what, hint, withinMs, everyMs: 200, say: (text) => progress.say(text) }, async () => {
+      const seen = await probe().catch((error: unknown) => {
+        if (!isOutage(error)) throw error;
+        return { waiting: `${error.message}; still trying`, advanced: false };
+      });
+      if ("ready" in seen || seen.advanced === false) return seen;
+      const advanced = seen.waiting !== last;
+      last = seen.waiting;
+      return { ...seen, advanced };
+    });
+  } finally {
+    progress.end();
+  }
+}
+
+async function followDeployments(following: Following, ids: readonly string[], goal: Goal): Promise<readonly DeploymentShown[]> {
+  const read = () => Promise.all(ids.map((id) => readDeployment(following.connection.api, id)));
+  if (following.call.switched("detach")) return await read();
+  // A deployment has deadlines of its own.
+  return await followUntil(
+    following,
+    `${ids.join(", ")} has ended`,
+    "it goes on; see: aether deploy status",
+    Infinity,
+    async () => {
+      const all = await read();
+      const isOver = all.every(({ state }) => isFinal(state));
+      const rests =
+        goal === "rest" &&
+        all.some(isResting) &&
+        all.every((one) => isResting(one) || ["holding", "completed"].includes(one.state));
+      return isOver || rests ? { ready: all } : { waiting: all.map((one) => `${one.id} ${stateText(one)}`).join("; ") };
+    },
+  );
+}
+
+const isResting = ({ state, since, until }: DeploymentShown): boolean =>
+  state === "waiting" || ((state === "observing" || state === "holding") && (until ?? Infinity) > since);
+
+/** With `-o json` the deployments are printed whatever came of them. */
+async function conclude(
+  { connection, call, shell }: Following,
+  all: readonly DeploymentShown[],
+  goal: Goal,
+  more: object = {},
+): Promise<void> {
+  if (call.output === "json") shell.out(`${JSON.stringify({ ...more, deployments: all })}\n`);
+  const bad = all.filter(
+    ({ state }) => state === "failed" || (goal !== "back" && (state === "rolled-back" || state === "cancelled")),
+  );
+  if (bad[0] !== undefined) {
+    const lines = await Promise.all(
+      bad.map(async (one) => [`${one.id} ${stateText(one)}`, ...(await lastLines(connection, one))]),
+    );
+    throw new Failure(exit.failed, lines.flat().join("\n"), `see: aether deploy show ${bad[0].id}`);
+  }
+  if (call.output === "json") return;
+  for (const one of all) {
+    const service = one.state === "completed" ? await orNull(readService(connection.api, one.service)) : null;
+    const isClosed = service !== null && service.routes.length > 0 && service.addresses.length === 0;
+    if (isClosed) shell.err("note: no entrance serves its routes; see: aether entrance --help\n");
+    shell.out(
+      [`${one.id} ${stateText(one)}`, nextText(one) ?? [], service?.addresses ?? []]
+        .flat()
+        .map((line) => `${line}\n`)
+        .join(""),
+    );
+  }
+}
+
+/** Of the instance that the reason names. */
+async function lastLines(connection: Connection, { workload, reason }: DeploymentShown): Promise<readonly string[]> {
+  const { instances = [], earlier = [] } = (await orNull(readWorkload(connection.api, workload))) ?? {};
+  const named = [...instances, ...earlier].filter(({ name }) => reason.split(/[\s:;]/).includes(name));
+  const culprit = named.find(({ restarts }) => restarts > 0) ?? named[0];
+  return culprit === undefined ? [] : await logTail(connection, culprit);
+}
+
+export async function followToConclusion(
+  following: Following,
+  ids: readonly string[],
+  goal: Goal,
+  more: object = {},
+): Promise<number> {
+  await conclude(following, await followDeployments(following, ids, goal), goal, more);
+  return exit.done;
+}

@@ -1,0 +1,34 @@
+import { randomUUID } from "node:crypto";
+import { apiPaths } from "@aether/core/api/client-paths";
+import type { Run } from "../shell/command.ts";
+import { confirmByName } from "../shell/confirm.ts";
+import { exit } from "../shell/failure.ts";
+import { printResult } from "../shell/result.ts";
+import { followUntil } from "./follow.ts";
+import { readServices, servicesNamed, withApplications } from "./targets.ts";
+
+const patienceMs = 600_000;
+
+/** `aether apps remove NAME`. */
+export const run: Run = (call, shell) =>
+  withApplications(call, shell, async (connection) => {
+    const [{ api }, name] = [connection, call.arg("name")];
+    const services = servicesNamed(await readServices(api), name).map((each) => each.name);
+    await confirmByName(shell, `this stops ${services.join(", ")} and removes the routes`, name, call.switched("yes"));
+    for (const service of services)
+      await api.call("DELETE", apiPaths.applications.remove(service), { idempotencyKey: randomUUID() });
+    const state = call.switched("detach")
+      ? "being removed"
+      : await followUntil(
+          { connection, call, shell },
+          `${name} is removed`,
+          "it goes on; see: aether apps",
+          patienceMs,
+          async () => {
+            const left = (await readServices(api)).map((each) => each.name).filter((each) => services.includes(each));
+            return left.length === 0 ? { ready: "removed" } : { waiting: `draining ${left.join(", ")}` };
+          },
+        );
+    printResult(call, shell, { name, services, state }, `${name} is ${state}`);
+    return exit.done;
+  });

@@ -1,0 +1,19 @@
+import { releaseOf, rolloutOf } from "../../release/testing/releases.ts";
+import * as events from "../events.ts";
+
+const declared = {
+  application: "shop",
+  tenant: null,
+  stage: "production",
+  settings: { instances: 3, minAvailable: 2, rollout: rolloutOf() },
+};
+
+export const samples = [
+  events.ServiceDeclared.of("web", declared),
+  events.ServiceScaled.of("web", { total: 5, floor: 5, cause: "aether scale" }),
+  events.ServiceReleased.of("web", { release: releaseOf(2) }),
+  events.ServiceRestored.of("web", { ...declared, total: 5, floor: 2, release: releaseOf(1) }),
+  events.ServiceRestoreBegun.of("web", {}),
+  events.ServiceRemovalOrdered.of("web", {}),
+  events.ServiceRemoved.of("web", {}),
+];

@@ -1,0 +1,91 @@
+/** Reads the tables that only a blueprint has. Faults collect in the reader. */
+import type { Path } from "../config/positions.ts";
+import { nearest } from "../kernel/nearest.ts";
+import { routesMax } from "../release/release.ts";
+import { stepsMax } from "../release/rollout.ts";
+import { anyHost, type Route } from "../routing/spec.ts";
+import { isTable, type Reader } from "../workload-file/reader.ts";
+import type { Decoded, Keys } from "../workload-file/schema.ts";
+import { deploymentKeys, routeKeys, stepKeys, type DeploymentTable } from "./schema.ts";
+
+export type Table = Record<string, unknown>;
+
+/** `others`: keys that the caller reads itself. */
+export function readTable<K extends Keys>(
+  reader: Reader,
+  table: Table,
+  keys: K,
+  path: Path,
+  others: readonly string[] = [],
+): Decoded<K> {
+  const known = [...Object.keys(keys), ...others];
+  for (const name of Object.keys(table).filter((each) => !known.includes(each))) {
+    const near = nearest(name.toLowerCase(), known);
+    reader.fault(
+      [...path, name],
+      `${name} is not known here`,
+      near === undefined ? `write one of ${known.join(", ")}` : `did you mean ${near}?`,
+    );
+  }
+  return reader.readKeys(Object.fromEntries(Object.entries(table).filter(([name]) => Object.hasOwn(keys, name))), keys, path);
+}
+
+/** `header`: how a person writes one entry. */
+export function readList(reader: Reader, written: unknown, path: Path, header: string, max: number): readonly Table[] {
+  if (written === undefined) return [];
+  if (!Array.isArray(written) || !written.every(isTable))
+    return reader.fault(path, `${path.at(-1)} must be a list of tables`, `write ${header} on a line, and its keys below`) ?? [];
+  return written.length <= max
+    ? written
+    : (reader.fault([...path, max], `there are ${written.length} ${path.at(-1)}`, `write at most ${max}`) ?? []);
+}
+
+export function readDeployment(reader: Reader, written: unknown, path: Path): DeploymentTable {
+  if (written === undefined) return {};
+  if (!isTable(written))
+    return reader.fault(path, "deployment must be a table", 'write [deployment], and below it strategy = "canary"') ?? {};
+  const table = readTable(reader, written, deploymentKeys, path, ["steps"]);
+  if (written["steps"] === undefined) return table;
+  const steps = readList(reader, written["steps"], [...path, "steps"], "[[deployment.steps]]", stepsMax - 1).map((step, at) =>
+    readTable(reader, step, stepKeys, [...path, "steps", at]),
+  );
+  for (const [at, { percent }] of steps.entries()) {
+    const before = steps[at - 1]?.percent;
+    if (percent !== undefined && before !== undefined && Math.round(percent * 100) <= Math.round(before * 100))
+      reader.fault(
+        [...path, "steps", at, "percent"],
+        `the step before has ${before}% already`,
+        "let the share grow with each step",
+      );
+  }
+  return { ...table, steps };
+}
+
+export const readRoutes = (reader: Reader, written: unknown, path: Path): readonly Route[] =>
+  readList(reader, written, path, "[[services.routes]]", routesMax).map((table, at) => {
+    const place = [...path, at];
+    const { port, ...http } = readTable(reader, normalised(table), routeKeys, place);
+    if (port !== undefined) {
+      if (Object.keys(http).length > 0)
+        reader.fault(
+          [...place, "port"],
+          "a TCP route has only a port",
+          "leave port out for HTTP; the entrances have their own ports for that",
+        );
+      return { port };
+    }
+    const { host = anyHost, path: prefix = "/", tls_secret: secret } = http;
+    if (secret !== undefined && http.tls !== undefined)
+      reader.fault([...place, "tls_secret"], "tls is given as well", "write only one of the two");
+    const tls = secret === undefined ? http.tls : { secret };
+    if (tls !== undefined && host === anyHost && !reader.isBroken([...place, "host"]))
+      reader.fault([...place, "host"], "a route with TLS must name its host", 'for example: host = "shop.example.com"');
+    return { host, path: prefix, ...(tls !== undefined && { tls }) };
+  });
+
+/** Host names ignore case and a last dot; "/api/" and "/api/*" are "/api". */
+function normalised({ host, path, ...rest }: Table): Table {
+  const plainHost = typeof host === "string" && !host.includes("$") ? host.toLowerCase().replace(/\.$/, "") : host;
+  const plainPath = typeof path === "string" && path.startsWith("/") ? path.replace(/\/\*?$/, "") || "/" : path;
+  return { ...rest, ...(host !== undefined && { host: plainHost }), ...(path !== undefined && { path: plainPath }) };
+}

@@ -1,0 +1,41 @@
+/** Workloads that are releases of an application's service. The services' table is given by name, because their folder imports this one. */
+import { reject, type Rejection } from "../kernel/command.ts";
+import type { Identity } from "../kernel/event.ts";
+import { sees } from "../kernel/tenancy.ts";
+import type { Stored, World } from "../kernel/world.ts";
+import type { WorkloadSpec } from "../workload-spec/spec.ts";
+import { RemoveWorkload, RestartWorkload } from "../workload/commands.ts";
+import { workloads } from "../workload/state.ts";
+import type { Workload } from "./instances.ts";
+
+type Owner = Stored<{ readonly application: string; readonly tenant: string | null }>;
+
+const serviceNamed = (world: World, name: string): Owner | undefined => world.get("app-service", name);
+
+/** A release that has outlived its service is an ordinary workload. */
+export const ownerOf = (world: World, { row: { spec } }: Workload): Owner | undefined =>
+  spec.service === undefined ? undefined : serviceNamed(world, spec.service);
+
+/** The service would undo any other command at once. */
+export function ownerRefusal(world: World, workload: Workload, command: string): Rejection | null {
+  const owner = ownerOf(world, workload);
+  const isHarmless = command === RestartWorkload.type || (command === RemoveWorkload.type && workload.row.wanted === "removed");
+  if (owner === undefined || isHarmless) return null;
+  const hint = `use: aether scale ${owner.id} --instances N, aether rollback ${owner.id}, or aether apps remove ${owner.id}`;
+  return reject("conflict", `workload ${workload.id} belongs to the application ${owner.row.application}`, hint);
+}
+
+/** For a spec that a person declares. */
+export function claimRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
+  if (spec.service !== undefined)
+    return reject("invalid", "only a deployment makes a workload of a service", "leave service out of the spec");
+  const workload = world.get(workloads, id);
+  const owner = (workload && ownerOf(world, workload)) ?? serviceNamed(world, id);
+  if (owner === undefined) return null;
+  if (!sees(actor, owner.row.tenant)) return reject("conflict", `the name ${id} is taken`, "choose another with --name");
+  return reject(
+    "conflict",
+    `${id} belongs to the application ${owner.row.application}`,
+    "change its blueprint, then: aether deploy FILE",
+  );
+}

@@ -1,0 +1,75 @@
+/** The leader's controller that reads the proxies' counters for each deployment that has traffic. The rules judge them. */
+import { stageEnd } from "@aether/core/application/verdict-rules";
+import { JudgeDeployment, NoteCounters } from "@aether/core/deployment/commands";
+import { deployments, type Deployment } from "@aether/core/deployment/state";
+import type { Command } from "@aether/core/kernel/command";
+import { serviceOf } from "@aether/core/release/release";
+import { sidesMax } from "@aether/core/routing/spec";
+import type { TrafficReading } from "@aether/core/routing/traffic";
+import { trafficReader } from "../routing/read-traffic.ts";
+import type { NodeController } from "../runner/controller.ts";
+import type { Question, Reply } from "../sessions/questions.ts";
+import { isEvidence, StageMeter } from "./stage-meter.ts";
+
+/** While the start of a stage cannot be noted. */
+const retryMs = 500;
+
+interface Watch {
+  readonly stage: number;
+  readonly meter: StageMeter | null;
+  /** Of the last reading. */
+  at: number;
+}
+
+export const judgeController = (ports: {
+  readonly askAgents: (question: Question) => Promise<readonly Reply[]>;
+}): NodeController => ({
+  name: "verdicts",
+  watches: [deployments.name],
+  start({ world, wakeIn, wake }) {
+    const read = trafficReader(world, (question) => ports.askAgents(question));
+    let watches = new Map<string, Watch>();
+
+    function watchOf(deployment: Deployment): Watch {
+      const { id = 0, baseline = null, since = 0, judged = null } = deployment.row.stage ?? {};
+      const known = watches.get(deployment.id);
+      if (known?.stage === id && (known.meter === null) === (baseline === null)) return known;
+      return baseline === null
+        ? { stage: id, meter: null, at: 0 }
+        : { stage: id, meter: new StageMeter(world, deployment), at: judged?.at ?? since };
+    }
+
+    return {
+      async reconcile(_wakeup, now) {
+        const measured = world.by(deployments, "measured", "").map((deployment) => ({ deployment, watch: watchOf(deployment) }));
+        watches = new Map(measured.map(({ deployment, watch }) => [deployment.id, watch]));
+        const due = measured.filter(({ deployment, watch }) => dueAt(deployment, watch) <= now);
+        if (due.length === 0) {
+          if (measured.length > 0) wakeIn(Math.min(...measured.map(({ deployment, watch }) => dueAt(deployment, watch))) - now);
+          return [];
+        }
+        for (const { watch } of due) watch.at = now;
+        const readings = await read(due.map(({ deployment }) => serviceOf(deployment.id)));
+        wake();
+        return due.flatMap(({ deployment, watch }) =>
+          isEvidence(world, deployment, readings) ? [commandOf(deployment.id, watch, readings)] : [],
+        );
+      },
+    };
+  },
+});
+
+function dueAt({ row }: Deployment, { meter, at }: Watch): number {
+  if (meter === null) return at + retryMs;
+  const end = stageEnd(row);
+  return Math.min(at + row.rollout.evaluateMs, end > at ? end : Infinity);
+}
+
+function commandOf(id: string, { stage, meter }: Watch, readings: readonly TrafficReading[]): Command {
+  if (meter !== null) return JudgeDeployment.of(id, { stage, ...meter.advance(readings) });
+  const own = readings.map(({ entrance, sides }) => ({
+    entrance,
+    sides: sides.filter(({ routing }) => routing === serviceOf(id)).slice(-sidesMax),
+  }));
+  return NoteCounters.of(id, { stage, readings: own });
+}

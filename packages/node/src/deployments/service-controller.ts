@@ -1,0 +1,61 @@
+/** The leader's controller of services: it finds those that a change concerns, and has their next step taken. */
+import { agents } from "@aether/core/agent/state";
+import { ReconcileService } from "@aether/core/application/commands";
+import { planService } from "@aether/core/application/plan";
+import { services } from "@aether/core/application/state";
+import { deployments } from "@aether/core/deployment/state";
+import { entrances } from "@aether/core/entrance/state";
+import { fences } from "@aether/core/fence/state";
+import { generations } from "@aether/core/generation/state";
+import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
+import type { World } from "@aether/core/kernel/world";
+import { placements, workloadOf } from "@aether/core/placement/state";
+import { serviceOf } from "@aether/core/release/release";
+import { routings } from "@aether/core/routing/state";
+import { workloads } from "@aether/core/workload/state";
+import type { NodeController } from "../runner/controller.ts";
+
+export const serviceController: NodeController = {
+  name: "services",
+  watches: [services, deployments, routings, workloads, placements, agents, fences, entrances, generations].map(
+    ({ name }) => name,
+  ),
+  // Each change of a routing goes to every entrance whole, so receipts that come together share one.
+  gapMs: 10,
+  start({ world, wakeIn }) {
+    const againAt = new Map<string, number>();
+    return {
+      reconcile(wakeup, now) {
+        const due = [...againAt].flatMap(([name, at]) => (at <= now ? [name] : []));
+        const commands = [...new Set([...concerned(world, wakeup), ...due])].toSorted().flatMap((name) => {
+          const service = world.get(services, name);
+          const plan = service === undefined ? { events: [], againAt: Infinity } : planService(world, service, now);
+          // A command that finds nothing to do changes no row, and so wakes nobody.
+          const at = plan.events.length > 0 ? now + recheckMs : plan.againAt;
+          if (at === Infinity) againAt.delete(name);
+          else againAt.set(name, at);
+          return plan.events.length > 0 ? [ReconcileService.of(name, {})] : [];
+        });
+        if (againAt.size > 0) wakeIn(Math.min(...againAt.values()) - now);
+        return commands;
+      },
+    };
+  },
+};
+
+const recheckMs = 500;
+
+function concerned(world: World, wakeup: Wakeup): readonly string[] {
+  if (world.count(services) === 0) return [];
+  const changed = ({ name }: { readonly name: string }) => changedIds(wakeup, name);
+  const nodes = [...changed(agents), ...changed(fences)];
+  const isGeneral =
+    changed(entrances).length + changed(generations).length > 0 || nodes.some((node) => world.get(entrances, node) !== undefined);
+  if (wakeup.sweep || isGeneral) return Array.from(world.all(services), ({ id }) => id);
+  const placed = [...changed(placements), ...nodes.flatMap((node) => world.by(placements, "node", node).map(({ id }) => id))];
+  const owners = [...new Set([...changed(workloads), ...placed.map(workloadOf)])].flatMap(
+    (id) => world.get(workloads, id)?.row.spec.service ?? [],
+  );
+  const released = changed(deployments).flatMap((id) => [id, ...(world.get(deployments, id)?.row.together ?? [])]);
+  return [...changed(services), ...changed(routings), ...released.map(serviceOf), ...owners];
+}

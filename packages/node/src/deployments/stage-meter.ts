@@ -1,0 +1,40 @@
+/** Both sides' traffic since the start of a deployment's stage. */
+import { services } from "@aether/core/application/state";
+import type { Deployment } from "@aether/core/deployment/state";
+import { liveEntrances } from "@aether/core/entrance/state";
+import type { World } from "@aether/core/kernel/world";
+import { serviceOf, workloadName } from "@aether/core/release/release";
+import { addTraffic, noTraffic, TrafficMeter, type Traffic, type TrafficReading } from "@aether/core/routing/traffic";
+
+export class StageMeter {
+  readonly #meter: TrafficMeter;
+  readonly #names: { readonly stable: string; readonly candidate: string };
+  #sums = { stable: noTraffic, candidate: noTraffic };
+
+  /** It counts from the baseline in the log, so a new leader loses only what a restarted proxy had counted. */
+  constructor(world: World, { id, row }: Deployment) {
+    const service = serviceOf(id);
+    const [stable, candidate] = [world.get(services, service)?.row.stable, workloadName(service, row.release)];
+    this.#names = {
+      stable: stable == null || workloadName(service, stable) === candidate ? "" : workloadName(service, stable),
+      candidate,
+    };
+    this.#meter = new TrafficMeter(service);
+    this.#meter.advance(row.stage?.baseline ?? []);
+  }
+
+  advance(readings: readonly TrafficReading[]): { readonly stable: Traffic; readonly candidate: Traffic } {
+    const since = this.#meter.advance(readings);
+    const sum = (side: "stable" | "candidate"): Traffic => {
+      const added = since.get(this.#names[side]) ?? noTraffic;
+      // An entrance that counts backwards must not stop the judgement of all.
+      const isSound = [added.requests, added.errors, ...added.latency].every((count) => count >= 0);
+      return { ...addTraffic(this.#sums[side], isSound ? added : noTraffic), inFlight: 0, queued: 0 };
+    };
+    return (this.#sums = { stable: sum("stable"), candidate: sum("candidate") });
+  }
+}
+
+/** Silent entrances are no evidence of little traffic. */
+export const isEvidence = (world: World, { row }: Deployment, readings: readonly TrafficReading[]): boolean =>
+  readings.length > 0 || row.release.routes.length === 0 || liveEntrances(world).length === 0;
