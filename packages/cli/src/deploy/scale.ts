@@ -17,7 +17,7 @@ export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
     const [{ api }, total = 0] = [connection, call.integer("instances")];
     const name = await serviceMeant(api, call.arg("service"));
-    await post(api, apiPaths.applications.scale(name), { total, floor: total, cause: call.text("reason") ?? "aether scale" });
+    await post(api, apiPaths.applications.scale(name), { total, floor: total, cause: call.text("reason") ?? "set by hand" });
     const what = `${name} has ${counted(total, "instance")}`;
     const service = call.switched("detach")
       ? await readService(api, name)
