@@ -9,6 +9,7 @@ import { chassisCommands } from "./chassis/commands.ts";
 import { cloudCommands } from "./cloud/commands.ts";
 import { clusterCommands } from "./cluster/commands.ts";
 import { contextCommands } from "./context/commands.ts";
+import { deployCommands } from "./deploy/commands.ts";
 import { fenceCommands } from "./fence/commands.ts";
 import { hostCommands } from "./hosts/commands.ts";
 import { logCommands } from "./log/commands.ts";
@@ -27,6 +28,8 @@ import { workloadCommands } from "./workload/commands.ts";
 
 export const groups: readonly Group[] = [
   { path: ["cluster"], summary: "Create, inspect, change and destroy clusters" },
+  { path: ["deploy"], summary: "Release an application, and steer its deployments" },
+  { path: ["apps"], summary: "Applications and their services" },
   { path: ["workload"], summary: "Processes, containers and virtual machines that the cluster runs" },
   { path: ["auction"], summary: "Who bid what for a workload" },
   { path: ["volume"], summary: "Data that outlives instances" },
@@ -104,6 +107,7 @@ const otherCommands: readonly CommandSpec[] = [
 export const commands: readonly CommandSpec[] = [
   ...clusterCommands,
   ...upgradeCommands,
+  ...deployCommands,
   ...workloadCommands,
   rebalanceCommand,
   ...volumeCommands,

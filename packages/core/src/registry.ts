@@ -2,6 +2,7 @@
 import { access } from "./access/access.ts";
 import { agent } from "./agent/agent.ts";
 import { agentToken } from "./agent-token/agent-token.ts";
+import { appService, deployment } from "./application/nouns.ts";
 import { artifact } from "./artifact/artifact.ts";
 import { backup } from "./backup-job/backup.ts";
 import { chassis } from "./chassis/chassis.ts";
@@ -66,6 +67,8 @@ const nouns: readonly Noun[] = [
   login,
   entrance,
   routing,
+  appService,
+  deployment,
 ];
 
 export const registry: Registry = makeRegistry([

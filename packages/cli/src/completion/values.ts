@@ -27,6 +27,7 @@ export const run: Run = async (call, shell) => {
 
 async function namesOf(kind: string, typed: string, call: Invocation, shell: Shell): Promise<readonly string[]> {
   if (kind === "thing") return await thingsOf(typed, call, shell);
+  if (kind === "app") return await (await import("../deploy/targets.ts")).completedNames(call, shell, answerMs);
   if (kind === "context") return (await readContexts(shell.home)).contexts.map(({ name }) => name);
   if (!["node", "agent", "workload", "volume", "secret", "setting", "commit"].includes(kind)) return [];
   const connection = await connect(call, shell);

@@ -10,6 +10,7 @@ export type Completion =
   | "node"
   | "workload"
   | "volume"
+  | "app"
   | "secret"
   | "setting"
   | "thing"

@@ -84,7 +84,7 @@ async function waitingFailure({ api, context }: Connection, { name, waiting, des
 }
 
 /** Empty when the node does not answer. */
-async function logTail({ context }: Connection, instance: InstanceShown): Promise<readonly string[]> {
+export async function logTail({ context }: Connection, instance: InstanceShown): Promise<readonly string[]> {
   const { openStream } = await import("../access/stream.ts");
   const opened = openStream(context, instance, { t: "logs", placement: instance.placement, lines: logLines, follow: false });
   const [log = ""] = (await orNull(opened.then(({ stdout, exited }) => Promise.all([text(stdout), exited])))) ?? [];

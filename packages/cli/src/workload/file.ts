@@ -1,6 +1,7 @@
 /** A workload file on this computer, and the files beside it. */
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, extname, resolve } from "node:path";
+import type { ConfigError } from "@aether/core/config/cluster-file";
 import { decodeToml } from "@aether/core/config/toml-text";
 import { decodeText, plainLines } from "@aether/core/text/decode-text";
 import { parseWorkloadFile, type ParsedWorkload } from "@aether/core/workload-file/parse";
@@ -8,7 +9,7 @@ import type { Surroundings } from "@aether/core/workload-file/reader";
 import { isName, name as nameValue } from "@aether/core/workload-file/values";
 import { specBytesMax } from "@aether/core/workload-spec/spec";
 import { counted } from "../shell/counted.ts";
-import { usage } from "../shell/failure.ts";
+import { usage, type Failure } from "../shell/failure.ts";
 import { faultText } from "../shell/machine-fault.ts";
 import { printable } from "../shell/printable.ts";
 import { homePath, readTextFile } from "../shell/text-file.ts";
@@ -30,28 +31,32 @@ export async function readWorkloadFile(
     hint: "for an example, see: aether run --help",
     decode: decodeToml,
   });
-  const beside = (written: string): string => resolve(dirname(path), homePath(written));
-  const around: Surroundings = {
-    env,
-    isFile: (written) => isFile(beside(written)),
-    readText: (written) => readText(beside(written)),
-  };
-  const parsed = parseWorkloadFile(text, around, name ?? basename(path, extname(path)));
-  if ("errors" in parsed) {
-    const shown = path === "-" ? "standard input" : path;
-    const lines = parsed.errors.flatMap(({ line, column, message, expected }) => [
-      `  ${shown}:${line}:${column}: ${message}`,
-      `    ${expected}`,
-    ]);
-    const all = [`${counted(parsed.errors.length, "fault")} in ${shown}:`, ...lines].map(printable).join("\n");
-    throw usage(all, "docs/workload-toml.md has every key; nothing was changed");
-  }
-  const sources = parsed.ok.sources.map(({ key, from, text: written }) => ({
-    key,
-    from,
-    text: from === "file" ? beside(written) : written,
-  }));
-  return { name: name ?? parsed.ok.name, file: parsed.ok.file, sources };
+  const parsed = parseWorkloadFile(text, surroundingsOf(path, env), name ?? basename(path, extname(path)));
+  if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/workload-toml.md");
+  return { ...withAbsolutePaths(path, parsed.ok), name: name ?? parsed.ok.name };
+}
+
+const beside = (path: string, written: string): string => resolve(dirname(path), homePath(written));
+
+export const surroundingsOf = (path: string, env: Surroundings["env"]): Surroundings => ({
+  env,
+  isFile: (written) => isFile(beside(path, written)),
+  readText: (written) => readText(beside(path, written)),
+});
+
+export const withAbsolutePaths = (path: string, workload: ParsedWorkload): ParsedWorkload => ({
+  ...workload,
+  sources: workload.sources.map(({ key, from, text }) => ({ key, from, text: from === "file" ? beside(path, text) : text })),
+});
+
+export function faultsFailure(path: string, errors: readonly ConfigError[], page: string): Failure {
+  const shown = path === "-" ? "standard input" : path;
+  const lines = errors.flatMap(({ line, column, message, expected }) => [
+    `  ${shown}:${line}:${column}: ${message}`,
+    `    ${expected}`,
+  ]);
+  const all = [`${counted(errors.length, "fault")} in ${shown}:`, ...lines].map(printable).join("\n");
+  return usage(all, `${page} has every key; nothing was changed`);
 }
 
 const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();

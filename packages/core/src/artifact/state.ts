@@ -37,11 +37,16 @@ export function tagsFor(caller: Identity, row: Pick<ArtifactRow, "tags"> | undef
   return tags.flatMap((tag) => (tenantOf(tag) === tenant ? { ...tag, name: tag.name.slice(0, -tenant.length - 1) } : []));
 }
 
-/** The workloads that name it, removed ones too. Their table is given by name, because their folder imports this one. */
+/** The workloads that name it, removed ones too, and the services that can go back to it. Their tables are given by name, because their folder imports this one. */
 export const usersOf = (world: World, digest: string, caller?: Identity): readonly string[] =>
-  world
-    .by<{ readonly spec: WorkloadSpec }>("workload", "artifact", digest)
-    .flatMap(({ id, row }) => (caller === undefined || sees(caller, row.spec.tenant) ? id : []));
+  [
+    ...world
+      .by<{ readonly spec: WorkloadSpec }>("workload", "artifact", digest)
+      .map(({ id, row }) => [id, row.spec.tenant] as const),
+    ...world
+      .by<{ readonly tenant: string | null }>("app-service", "artifact", digest)
+      .map(({ id, row }) => [id, row.tenant] as const),
+  ].flatMap(([id, tenant]) => (caller === undefined || sees(caller, tenant) ? id : []));
 
 export function evolveArtifact(
   row: ArtifactRow | undefined,

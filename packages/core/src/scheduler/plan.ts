@@ -14,6 +14,7 @@ import { cleanUp } from "./clean-up.ts";
 import { candidateOf, mismatch, presenceOf } from "./eligibility.ts";
 import { instancesOf, isReady, type Instance, type Workload } from "./instances.ts";
 import { accountOf, charged, quotaExcess } from "./ledger.ts";
+import { ownerOf } from "./owned.ts";
 import { advanceRun } from "./runs.ts";
 import { vacancyOf, type Obstacle, type Vacancy } from "./vacancy.ts";
 
@@ -99,7 +100,9 @@ class Planner {
     // A move has failed. The instance has not finished, because its old placement still runs.
     if (current !== undefined && instance.finished !== undefined) this.events.push(PlacementRetired.of(instance.finished.id, {}));
     if (current === undefined || presenceOf(this.#world, current.row) !== "present") return this.#open(instance);
-    if (isReady(this.#world, current)) for (const each of older) this.#stop(each, "replaced");
+    // A service stops its own, when the proxies have drained them.
+    if (isReady(this.#world, current) && ownerOf(this.#world, this.#workload) === undefined)
+      for (const each of older) this.#stop(each, "replaced");
 
     const { spec, revision, run } = this.#workload.row;
     const isBehind = current.row.run !== run;

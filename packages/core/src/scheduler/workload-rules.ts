@@ -22,6 +22,7 @@ import { eventsTo, obstacle } from "../workload/restore.ts";
 import { workloads } from "../workload/state.ts";
 import { allows, isRemoved, type Step } from "../workload/transitions.ts";
 import { instancesOf, type Workload } from "./instances.ts";
+import { claimRefusal, ownerRefusal } from "./owned.ts";
 import { planOf } from "./plan.ts";
 import { visibleWorkload } from "./visibility.ts";
 import { readerRefusal, volumesRefusal } from "./volume-claims.ts";
@@ -40,9 +41,8 @@ export const workloadRules = [
     const spec = tenant === undefined ? given : { tenant, ...given };
     const refusal =
       actorRefusal(world, context) ??
-      tenantRefusal(world, context.actor, id, spec) ??
-      reactionRefusal(world, spec) ??
-      refusalOf(world, context.actor, id, spec);
+      claimRefusal(world, context.actor, id, spec) ??
+      declareRefusal(world, context.actor, id, spec);
     if (refusal !== null) return refusal;
     const changes = eventsTo(id, world.get(workloads, id)?.row, { spec, state: "running" });
     // The reasons on record are those of another spec.
@@ -97,6 +97,16 @@ export const workloadRules = [
   }),
 ];
 
+/** `beforeUpload`: its artifacts need not be there yet. */
+export const declareRefusal = (
+  world: World,
+  actor: Identity,
+  id: string,
+  spec: WorkloadSpec,
+  beforeUpload = false,
+): Rejection | null =>
+  tenantRefusal(world, actor, id, spec) ?? reactionRefusal(world, spec) ?? refusalOf(world, actor, id, spec, beforeUpload);
+
 /** What holds only for a tenant's people. */
 function tenantRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
   const [tenant, row] = [tenantOf(actor), world.get(workloads, id)?.row];
@@ -110,7 +120,7 @@ function tenantRefusal(world: World, actor: Identity, id: string, spec: Workload
   return specRefusal(world, actor, spec);
 }
 
-function refusalOf(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
+function refusalOf(world: World, actor: Identity, id: string, spec: WorkloadSpec, beforeUpload: boolean): Rejection | null {
   const row = world.get(workloads, id)?.row;
   const faults = specFaults(spec);
   if (faults[0] !== undefined)
@@ -128,7 +138,7 @@ function refusalOf(world: World, actor: Identity, id: string, spec: WorkloadSpec
     return reject("too_large", `a cluster has at most ${workloadsMax} workloads`, "purge some first");
   if (spec.tenant !== undefined && world.get(tenants, spec.tenant) === undefined) return noTenant(spec.tenant);
   const missing = artifactsOf(spec.template).find(({ digest }) => tagsFor(actor, world.get(artifacts, digest)?.row).length === 0);
-  if (missing !== undefined)
+  if (missing !== undefined && !beforeUpload)
     return reject("not_found", `there is no artifact ${missing.digest}`, "aether artifact upload FILE adds one");
   return volumesRefusal(world, id, spec);
 }
@@ -140,7 +150,9 @@ function withWorkload<C extends Command>(
     const workload = visibleWorkload(world, context.actor, command.id);
     return workload === undefined
       ? noWorkload(command.id)
-      : (actorRefusal(world, context) ?? rule(workload, command, world, context.actor));
+      : (actorRefusal(world, context) ??
+          ownerRefusal(world, workload, command.type) ??
+          rule(workload, command, world, context.actor));
   };
 }
 

@@ -33,13 +33,9 @@ export function parseWorkloadFile(text: string, around: Surroundings, defaultNam
   }
   try {
     const positions = scanPositions(parsed.text);
-    const reader = new Reader(around);
-    const file = reader.read(parsed.tree);
-    const workload = { name: file.name ?? defaultName, file, sources: sourcesOf(file, around) };
-    checkFile(workload, around, reader);
-    checkSpec(workload, reader);
-    if (reader.faults.length === 0) return { ok: workload };
-    const errors = reader.faults.map(({ path, message, hint }) => ({
+    const { workload, faults } = readWorkloadTree(parsed.tree, around, defaultName);
+    if (faults.length === 0) return { ok: workload };
+    const errors = faults.map(({ path, message, hint }) => ({
       ...positions.of(path),
       key: path.join("."),
       message,
@@ -50,6 +46,16 @@ export function parseWorkloadFile(text: string, around: Surroundings, defaultNam
     if (!(error instanceof KeyTooLarge)) throw error;
     return { errors: [{ ...error.position, key: "", message: error.message, expected: "shorten it" }] };
   }
+}
+
+/** The same of a parsed table, which may be a part of a larger file. The workload counts only if there are no faults. */
+export function readWorkloadTree(tree: Record<string, unknown>, around: Surroundings, defaultName: string) {
+  const reader = new Reader(around);
+  const file = reader.read(tree);
+  const workload: ParsedWorkload = { name: file.name ?? defaultName, file, sources: sourcesOf(file, around) };
+  checkFile(workload, around, reader);
+  checkSpec(workload, reader);
+  return { workload, faults: reader.faults };
 }
 
 function sourcesOf(file: WorkloadFile, { isFile }: Surroundings): readonly Source[] {

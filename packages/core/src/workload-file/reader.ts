@@ -6,7 +6,16 @@ import type { ReferenceSources } from "../config/references.ts";
 import { nearest } from "../kernel/nearest.ts";
 import type { SpecFault } from "../workload-spec/rules.ts";
 import { interpolate } from "./interpolate.ts";
-import { headerOf, sectionsByName, topKeys, type Key, type Keys, type Section, type WorkloadFile } from "./schema.ts";
+import {
+  headerOf,
+  sectionsByName,
+  topKeys,
+  type Decoded,
+  type Key,
+  type Keys,
+  type Section,
+  type WorkloadFile,
+} from "./schema.ts";
 
 /** The computer on which the file is read. Paths are as the file has them. */
 export interface Surroundings {
@@ -17,7 +26,7 @@ export interface Surroundings {
 }
 
 type Table = Record<string, unknown>;
-const isTable = (value: unknown): value is Table =>
+export const isTable = (value: unknown): value is Table =>
   typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Date);
 
 /** What other schedulers call our keys. */
@@ -46,6 +55,11 @@ export class Reader {
 
   read(tree: Table): WorkloadFile {
     return this.#table(tree, topKeys, []);
+  }
+
+  /** A table of another kind of file. The caller has dealt with keys that are not known. */
+  readKeys<K extends Keys>(table: Table, keys: K, path: Path): Decoded<K> {
+    return this.#table(table, keys, path);
   }
 
   isBroken(path: Path): boolean {

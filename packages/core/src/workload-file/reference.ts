@@ -13,7 +13,7 @@ export const renderKeys = (): string =>
     ),
   ].join("\n");
 
-function table(title: string, about: string, keys: Keys): string {
+export function table(title: string, about: string, keys: Keys): string {
   const rows = Object.entries(keys).map(
     ([name, { example, doc, rule, otherwise }]) =>
       `| \`${name} = ${example}\` | ${doc} | ${rule} | ${otherwise ?? "**required**"} |\n`,

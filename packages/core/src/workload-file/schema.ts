@@ -34,7 +34,7 @@ export interface Section {
   readonly entriesMax?: number;
 }
 
-const key = <A>(value: is.Value<A>, example: string, otherwise: string | null, doc: string): Key<A> => ({
+export const key = <A>(value: is.Value<A>, example: string, otherwise: string | null, doc: string): Key<A> => ({
   ...value,
   example,
   otherwise,
@@ -260,7 +260,7 @@ export const sectionsByName: ReadonlyMap<string, Section> = new Map(Object.entri
 export const headerOf = (name: string): string =>
   sectionsByName.get(name)?.entriesMax === undefined ? `[${name}]` : `[[${name}]]`;
 
-type Decoded<K extends Keys> = { readonly [N in keyof K]?: K[N]["schema"]["Type"] };
+export type Decoded<K extends Keys> = { readonly [N in keyof K]?: K[N]["schema"]["Type"] };
 type DecodedSection<S extends Section> = S extends { entriesMax: number } ? readonly Decoded<S["keys"]>[] : Decoded<S["keys"]>;
 
 /** The keys that were written and are valid, in bytes, milliseconds and thousandths of a core. */

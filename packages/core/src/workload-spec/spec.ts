@@ -167,6 +167,8 @@ export const WorkloadSpec = Schema.Struct({
   /** What a changed secret of the cluster does to its instances. Default: restart. Feature level 4. */
   onSecretChange: optional(SecretReaction),
   template: Template,
+  /** Set by the cluster: the service of an application that it is a release of. */
+  service: optional(Name),
   backup: optional(BackupPolicy),
 });
 export type WorkloadSpec = typeof WorkloadSpec.Type;

@@ -21,6 +21,8 @@ export const workloadBackup: BackupCodec<WorkloadRow> = {
   observed: ({ spec: _spec, ...observed }) => observed,
   row: (wanted, observed) => ({ spec: (wanted as Desired).spec, ...(observed as Omit<WorkloadRow, "spec">) }),
   restore: (id, now, wanted) => {
+    // A release that the cluster has is left to its service, which stops nothing that has traffic.
+    if (now?.spec.service !== undefined) return [];
     if (wanted === undefined) return now === undefined || isRemoved(now.wanted) ? [] : [WorkloadRemoved.of(id, {})];
     return decoded(
       Desired,
@@ -40,6 +42,7 @@ function desiredState({ wanted, outcome, spec }: WorkloadRow): Desired["state"] 
 export function obstacle(row: WorkloadRow | undefined, spec: WorkloadSpec): string | undefined {
   if (row === undefined) return undefined;
   if (row.wanted === "purged") return "it is being purged";
+  if (spec.service !== undefined && row.spec.service !== spec.service) return "it is no release of that service";
   if (row.spec.tenant !== spec.tenant) return "its tenant cannot change";
   return row.spec.type === spec.type ? undefined : `it is a ${row.spec.type}, and its type cannot change`;
 }

@@ -30,7 +30,7 @@ export interface WorkloadRow {
 
 const removedKeptMs = 7 * 86_400_000;
 
-export const workloads: Table<WorkloadRow, "artifact" | "backupSecret" | "secret" | "tenant" | "type"> = {
+export const workloads: Table<WorkloadRow, "artifact" | "backupSecret" | "secret" | "service" | "tenant" | "type"> = {
   name: "workload",
   indexes: {
     artifact: ({ spec, earlier }) =>
@@ -40,6 +40,7 @@ export const workloads: Table<WorkloadRow, "artifact" | "backupSecret" | "secret
       ...new Set([spec, ...earlier].flatMap(({ template }) => secretPathsOf(template, spec.tenant))),
     ],
     tenant: ({ spec }) => (spec.tenant === undefined ? [] : [spec.tenant]),
+    service: ({ spec }) => (spec.service === undefined ? [] : [spec.service]),
     type: ({ spec }) => [spec.type],
   },
   due: (row) => row.purgeAt ?? (wantsInstances(row) ? null : row.nextRunAt),

@@ -4,6 +4,8 @@ import { workloadController, type AuctionPorts } from "../auctions/controller.ts
 import { backupControllers, type BackupPort } from "../backup/passes.ts";
 import { chassisController } from "../chassis/controller.ts";
 import type { OpenEnclosure } from "../chassis/driver.ts";
+import { judgeController } from "../deployments/judge-controller.ts";
+import { serviceController } from "../deployments/service-controller.ts";
 import { fenceController } from "../fencing/controller.ts";
 import { powerController } from "../fencing/power-controller.ts";
 import type { OpenSwitch } from "../fencing/power-switch.ts";
@@ -60,6 +62,8 @@ export function startControllers(ports: ControllerPorts): Runner {
     ...(p.names ?? []),
     ...(p.copyVolume === undefined ? [] : [replicationController({ ...p, copyVolume: p.copyVolume })]),
     volumeJobController(p),
+    serviceController,
+    judgeController(p),
     fenceController(p),
     ...(p.openEnclosure === undefined ? [] : [chassisController({ ...p, openEnclosure: p.openEnclosure })]),
     powerController({ ...p, handOver: () => handOver(p.member.driver, handOverMs) }),

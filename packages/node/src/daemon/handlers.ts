@@ -9,6 +9,7 @@ import { artifactHandlers } from "../server/artifact-handlers.ts";
 import { auctionHandlers } from "../server/auction-handlers.ts";
 import { backupHandlers } from "../server/backup-handlers.ts";
 import { declaredHandlers } from "../server/declared-handlers.ts";
+import { deploymentHandlers } from "../server/deployment-handlers.ts";
 import { provide, type Handler } from "../server/handler.ts";
 import { logHandlers } from "../server/log-handlers.ts";
 import { memberHandlers, restartAfterAnswer, type MemberParts } from "../server/member-handlers.ts";
@@ -35,7 +36,7 @@ export const daemonHandlers = (): Handler<Aetherd>[] => [
   ...whileRunning(loginHandlers, (s) => s.operations),
   ...whileRunning(artifactHandlers, (s) => s.artifacts),
   ...whileRunning(operatorHandlers, (s, d) => ({ ...s.operations, authority: () => d.tls.authority() })),
-  ...whileRunning([...agentHandlers, ...auctionHandlers], (s) => ({ ...s.operations, agents: s.agents })),
+  ...whileRunning([...agentHandlers, ...auctionHandlers, ...deploymentHandlers], (s) => ({ ...s.operations, agents: s.agents })),
   ...whileRunning(powerHandlers, (s) => ({ ...s.operations, openSwitch: s.openSwitch })),
   ...whileRunning(secretHandlers, (s) => ({ ...s.operations, secrets: s.secrets })),
   ...whileRunning(upgradeHandlers, upgradeParts),

@@ -49,12 +49,15 @@ describe("role × route", () => {
         .join("; ");
     expect(open("viewer")).toBe(
       "operators: renew; access: logs; artifacts: list get copies; workloads: list get volumes; tenants: list get; " +
-        "volumeBackups: list get jobs job; services: list get; secrets: list get; logins: logout; log: history auction",
+        "volumeBackups: list get jobs job; services: list get; secrets: list get; logins: logout; " +
+        "applications: list get; deployments: list get traffic; log: history auction",
     );
     expect(open("operator")).toBe(
       "operators: renew; access: logs exec; artifacts: list get remove copies upload append; " +
         "workloads: list get declare stop start restart recover remove volumes promoteVolume deleteVolume; tenants: list get; " +
-        "volumeBackups: list get request jobs job cancel; services: list get; secrets: list get set remove; logins: logout; log: history auction",
+        "volumeBackups: list get request jobs job cancel; services: list get; secrets: list get set remove; logins: logout; " +
+        "applications: deploy list get scale revert remove; deployments: list get traffic promote pause resume rollback complete; " +
+        "log: history auction",
     );
   });
 
