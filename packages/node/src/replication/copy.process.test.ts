@@ -2,80 +2,38 @@
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync } from "node:fs";
-import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import type { Holders } from "@aether/core/volume/order";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { WebSocket, WebSocketServer } from "ws";
 import { addEntry, type Entry } from "../agent/replication/listing.ts";
 import { whilePaused } from "../agent/replication/pause.ts";
-import { Replicator } from "../agent/replication/replicator.ts";
 import { ReplicaStore } from "../agent/replication/store.ts";
 import { claimEpoch } from "../agent/runtime/disks/epoch-mark.ts";
+import { folderDriver } from "../agent/runtime/disks/folder.ts";
+import { lostPromotions } from "../agent/runtime/disks/promotion-note.ts";
 import { Launcher } from "../agent/runtime/launcher.ts";
 import { dataDirOf, disposeTask, taskOf } from "../agent/runtime/testing/task.ts";
-import { AgentStreams } from "../agent/streams/serve.ts";
-import { relayCopy } from "./relay.ts";
+import { id, startPair } from "./testing/pair.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
-const id = "web.0.data";
 const patiently = { timeout: 60_000 };
-const ignore = (): undefined => undefined;
 
 /** The node a is the primary, and b its replica. */
 async function setUp(hasCgroups = true) {
   const task = taskOf({ volumes: [{ name: "data", path: "data", sizeBytes: 1, driver: "folder" }] });
   const [dir, launcher] = [dataDirOf(task), new Launcher(dataDirOf(task))];
   const locate = () => ({ ...launcher.locate(task), ...(!hasCgroups && { cgroups: [] }) });
-  const replicator = (node: string) => {
-    const tasks = () => (node === "a" && locate().pid !== undefined ? [task] : []);
-    return new Replicator({
-      node,
-      dataDir: join(dir, node),
-      launcher: { locate },
-      tasks,
-      onChange: ignore,
-      log: { info: ignore, warn: ignore },
-    });
-  };
-  const [a, b, server] = [replicator("a"), replicator("b"), new WebSocketServer({ host: "127.0.0.1", port: 0 })];
-  const wire = { bytes: 0, breaksAt: Infinity, index: 0 };
+  const { order, copy, wire, close } = await startPair({ driver: "folder" }, (node) => ({
+    dataDir: join(dir, node),
+    launcher: { locate },
+    driver: async () => folderDriver(join(dir, node)),
+    tasks: () => (node === "a" && locate().pid !== undefined ? [task] : []),
+  }));
   const placeOn = (node: string): string => join(dir, node, "volumes", id);
   onTestFinished(async () => {
     vi.useRealTimers();
-    server.close();
-    await Promise.all([a.close(), b.close()]);
+    await close();
     await disposeTask(task);
   });
-  server.on("connection", (ws, { url }) => {
-    const agent = url === "/a" ? a : b;
-    ws.on("message", (data: Buffer) => (wire.bytes += data.length) > wire.breaksAt && ws.terminate());
-    const streams = new AgentStreams({
-      logFile: ignore,
-      exec: vi.fn<() => never>(),
-      copyVolume: (end, order) => agent.serve(end, order),
-    });
-    void streams.answer({ ticket: "" }, async () => ws);
-  });
-  await once(server, "listening");
-  const reach = (node: string) => {
-    const ws = new WebSocket(`ws://127.0.0.1:${(server.address() as AddressInfo).port}/${node}`);
-    return once(ws, "open").then(() => ws.on("error", ignore));
-  };
-  /** Resolves with the nodes' receipts. */
-  const order = async (changes: Partial<Holders> = {}) => {
-    const holders = { primary: "a", replica: "b", superseded: false, promoting: false, promoted: null, ...changes };
-    const orders = new Map([[id, { wanted: "kept", index: ++wire.index, driver: "folder", sizeBytes: 1, holders } as const]]);
-    for (const agent of [a, b]) agent.obey(orders);
-    await Promise.all([a.idle(id), b.idle(id)]);
-    return { a: a.states[`volume/${id}`], b: b.states[`volume/${id}`] };
-  };
-  const copy = (more = {}) =>
-    relayCopy(
-      reach,
-      { volume: id, index: wire.index, from: "a", to: "b", maxPauseMs: 60_000, ...more },
-      new AbortController().signal,
-    );
   const sh = (node: string, script: string): string =>
     execFileSync("sh", ["-ec", script], { cwd: placeOn(node), encoding: "latin1" });
   const run = (script: string) =>
@@ -87,7 +45,7 @@ async function setUp(hasCgroups = true) {
     });
   mkdirSync(placeOn("a"), { recursive: true });
   await order();
-  return { order, copy, sh, run, wire, placeOn, locate };
+  return { order, copy, sh, run, wire, placeOn, locate, dir };
 }
 
 it("a promoted replica has the same tree, and a second copy sends only what differs", async () => {
@@ -163,6 +121,26 @@ it("the old primary sets its data aside, and keeps it when it becomes the replic
   expect([readFileSync(`${a?.leftovers[0]}/late`, "utf8"), b?.leftovers]).toEqual(["precious\n", []]);
 });
 
+it("a promoted node knows that it was, until it sets its data aside", async () => {
+  const { order, copy, dir } = await setUp();
+  const promoted = { generation: 1, index: 3 };
+  const holders = { primary: "a", replica: "b", superseded: true, promoting: false, promoted: null, reclaims: true } as const;
+  const claims = (changes = {}) =>
+    Object.values(
+      lostPromotions(
+        join(dir, "b"),
+        new Map([[id, { wanted: "kept", index: 1, driver: "folder", sizeBytes: 1, holders: { ...holders, ...changes } }]]),
+      ),
+    );
+  await copy();
+  await order({ promoting: true });
+  expect(claims()).toEqual([]);
+  await order({ primary: "b", replica: null, promoted });
+  expect([claims(), claims({ promoted })]).toEqual([[{ promoted }], []]);
+  await order();
+  expect(claims()).toEqual([]);
+});
+
 it("a former replica keeps its copy until the next has one", async () => {
   const { order, copy, placeOn } = await setUp();
   await copy();
@@ -176,7 +154,10 @@ it.each([true, false])(
     const { order, copy, sh, run, locate } = await setUp(hasCgroups);
     const sizes = (node: string) => sh(node, "stat -c %s a z").split("\n", 2).map(Number) as [number, number];
     sh("a", ": >a; : >z");
-    await run("while echo >>a && echo >>z; do head -c 65536 /dev/urandom | dd of=m conv=notrunc status=none bs=1M seek=8; done");
+    // In a session of its own, like each process of PostgreSQL.
+    const loop =
+      "while echo >>a && echo >>z; do head -c 65536 /dev/urandom | dd of=m conv=notrunc status=none bs=1M seek=8; done";
+    await run(`setsid -w sh -c '${loop}' & wait`);
     await expect.poll(() => sizes("a")[1], patiently).toBeGreaterThan(1);
     await copy();
     await order({ promoting: true });

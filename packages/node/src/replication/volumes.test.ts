@@ -1,5 +1,7 @@
 /** What becomes of an instance with a volume when its node dies or drains. */
 import { agents } from "@aether/core/agent/state";
+import { GenerationBegun, GenerationSettled } from "@aether/core/generation/events";
+import { currentGeneration, generationId } from "@aether/core/generation/state";
 import { placements } from "@aether/core/placement/state";
 import { accountOf } from "@aether/core/scheduler/ledger";
 import { showVolume } from "@aether/core/scheduler/show-volume";
@@ -123,6 +125,20 @@ it("a primary that is back before the replica has unpacked loses nothing", async
   await m.order("ReviewFences", "a1", { names: ["a1"] });
   await report(m, "a2", { index, unpacked: true });
   expect([m.where("db"), m.events("VolumePromotionAbandoned").length]).toEqual([["a1 running"], 1]);
+});
+
+it("after a recovery from before a promotion, the promoted node has the volume", async () => {
+  const m = await running(replicated());
+  const promoted = { generation: 1, index: 900 };
+  m.receipt("a2", "ReportVolume", id, { promoted });
+  expect(shown(m).node).toBe("a1");
+  m.apply([GenerationBegun.of(generationId, { generation: 2, clusterId: currentGeneration(m.world)?.clusterId ?? "" })]);
+  m.receipt("a2", "ReportVolume", id, { promoted });
+  m.receipt("a1", "ReportVolume", id, { promoted: { generation: 1, index: 800 } });
+  expect(shown(m)).toMatchObject({ node: "a2", leftovers: [{ node: "a1" }] });
+  m.apply([GenerationSettled.of(generationId, { abandoned: 0 })]);
+  await m.pass(2_000);
+  expect(m.where("db")).toEqual(["a2 running"]);
 });
 
 it("while the primary is dead, neither a new spec nor a shutdown takes the replica", async () => {

@@ -8,7 +8,7 @@ export interface PassOptions {
   /** Files that have not changed since are not read. */
   readonly before: Listing;
   /** The bytes are valid until it resolves. */
-  readonly onChunk: (digest: string, bytes: Buffer) => Promise<void>;
+  readonly onChunk: (digest: string, bytes: Buffer, settled: boolean) => Promise<void>;
   /** Then it waits for no sync. */
   readonly isPaused: boolean;
   readonly signal: AbortSignal;
@@ -86,7 +86,7 @@ class Walk {
         const { bytesRead } = await handle.read(this.#buffer, 0, Math.min(chunkBytes, stats.size - size), size);
         const bytes = this.#buffer.subarray(0, bytesRead);
         const digest = bytes.equals(zeros.subarray(0, bytesRead)) ? hole : hash("sha256", bytes);
-        if (digest !== hole) await this.#o.onChunk(digest, bytes);
+        if (digest !== hole) await this.#o.onChunk(digest, bytes, settled);
         chunks.push(digest);
         size += bytesRead;
       }

@@ -4,20 +4,34 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Launcher } from "../runtime/launcher.ts";
-import { sendSignal } from "../runtime/processes.ts";
+import { processOf, sendSignal } from "../runtime/processes.ts";
 import { toolEnvironment } from "../runtime/tool.ts";
-import { textIn } from "../telemetry/reading.ts";
+import { namesIn, textIn } from "../telemetry/reading.ts";
 
 export type Writer = ReturnType<Launcher["locate"]>;
 
-/** Arguments: the cgroup's file or nothing, the process group, seconds. It succeeds if its input ends in time. */
-const script = `file=$1 group=$2
-turn() { if [ -n "$file" ]; then echo "$1" >"$file"; else kill -s "$2" -- "-$group"; fi; }
+/** Arguments: the cgroup's file or nothing, process groups, seconds. It succeeds if its input ends in time. */
+const script = `file=$1 groups=$2
+turn() { if [ -n "$file" ]; then echo "$1" >"$file"; else for group in $groups; do kill -s "$2" -- "-$group" || :; done; fi; }
 trap 'turn 0 CONT' EXIT
 trap 'exit 1' HUP INT TERM PIPE
 turn 1 STOP && echo && timeout "$3" cat`;
 
 const freezerOf = ({ cgroups }: Writer): string => cgroups.map((cgroup) => join(cgroup, "cgroup.freeze")).find(existsSync) ?? "";
+
+/** The task's own group first, and the sessions of its descendants: each process of PostgreSQL has one. */
+function groupsOf({ pid }: Writer): readonly number[] {
+  if (pid === undefined) return [];
+  const children = Map.groupBy(
+    namesIn("/proc", /^\d+$/).flatMap((name) => processOf(Number(name)) ?? []),
+    ({ parent }) => parent,
+  );
+  const [family, groups] = [new Set([pid]), new Set([pid])];
+  for (const parent of family)
+    for (const child of children.get(parent) ?? [])
+      if (family.add(child.pid) && child.session === child.pid) groups.add(child.pid);
+  return [...groups];
+}
 
 /** `isWhole`: no process of the task can run. Rejects unless the pause outlasts `work`. */
 export async function whilePaused<T>(
@@ -28,7 +42,7 @@ export async function whilePaused<T>(
   const late = new Error(`what the instance keeps changing cannot be read in a pause of ${maxMs / 1_000}s; raise max_pause`);
   if (maxMs === 0) throw late;
   const [freezer, over] = [freezerOf(writer), new AbortController()];
-  const words = ["-c", script, "aether-pause", freezer, String(writer.pid), String(maxMs / 1_000)];
+  const words = ["-c", script, "aether-pause", freezer, freezer === "" ? groupsOf(writer).join(" ") : "", String(maxMs / 1_000)];
   const shell = spawn("/bin/sh", words, { detached: true, env: toolEnvironment(), stdio: ["pipe", "pipe", "ignore"] });
   const ended = new Promise((resolve) => shell.once("exit", resolve).once("error", resolve)).then((code) => {
     over.abort(code === 124 ? late : new Error("the instance could not be held in a pause"));
@@ -52,6 +66,6 @@ export async function whilePaused<T>(
 /** After the shell was killed. */
 export function thaw(writer: Writer): void {
   if (writer.pid === undefined) return;
-  if (freezerOf(writer) === "") sendSignal(-writer.pid, "SIGCONT");
+  if (freezerOf(writer) === "") for (const group of groupsOf(writer)) sendSignal(-group, "SIGCONT");
   else writeFileSync(freezerOf(writer), "0");
 }

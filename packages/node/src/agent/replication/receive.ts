@@ -1,15 +1,9 @@
-/** The replica's end of a copy. */
-import type { Epoch } from "@aether/core/kernel/view";
-import { claimEpoch } from "../runtime/disks/epoch-mark.ts";
+/** The replica's end of a copy of files. */
 import { addEntry, type Entry } from "./listing.ts";
 import type { Records } from "./records.ts";
 import { ReplicaStore } from "./store.ts";
 
-/** `place`: where the volume's folder would be. Until it resolves, the copy before stays whole. */
-export async function receiveCopy(records: Records, place: string): Promise<void> {
-  const { generation, index } = JSON.parse((await records.read("epoch")).content.toString()) as Epoch;
-  if (![generation, index].every(Number.isSafeInteger)) throw new Error("the sender has named no epoch");
-  await claimEpoch(place, { generation, index });
+export async function receiveFiles(records: Records, place: string): Promise<void> {
   const store = new ReplicaStore(place);
   // One that is missing or damaged only makes the primary read everything.
   await records.writeListing(await store.listing().catch(() => new Map()));

@@ -1,29 +1,30 @@
 /** Plays this node's part for each replicated volume of its view: primary, replica, or neither any more. One step at a time for a volume. */
-import { existsSync } from "node:fs";
-import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { compareEpochs } from "@aether/core/kernel/view";
+import { compareEpochs, type Epoch } from "@aether/core/kernel/view";
 import type { HolderReport } from "@aether/core/volume/commands";
 import type { CopyOrder, Holders, VolumeOrder } from "@aether/core/volume/order";
+import type { Storage } from "@aether/core/workload-spec/storage";
 import type { AgentPorts } from "../ports.ts";
-import { claimEpoch, markOf, namesOf } from "../runtime/disks/epoch-mark.ts";
-import { replicaFolder, volumeFolder } from "../runtime/disks/folder.ts";
+import { locateVolume } from "../resources/volumes.ts";
+import { claimEpoch, markOf } from "../runtime/disks/epoch-mark.ts";
+import { forgetPromotion, notePromotion } from "../runtime/disks/promotion-note.ts";
+import { ZfsDriver } from "../runtime/disks/zfs.ts";
 import type { Launcher } from "../runtime/launcher.ts";
-import { removeTree } from "../runtime/remove-tree.ts";
-import type { Task } from "../runtime/runtime.ts";
+import type { DiskDriver, Task } from "../runtime/runtime.ts";
 import type { StreamEnd } from "../streams/stream-end.ts";
 import { reasonOf } from "../work/record.ts";
 import { volumeIdsOf } from "../work/view.ts";
+import { fileMirror } from "./file-mirror.ts";
+import type { Mirror } from "./mirror.ts";
 import { thaw } from "./pause.ts";
-import { receiveCopy } from "./receive.ts";
 import { Records } from "./records.ts";
-import { sendCopy } from "./send.ts";
-import { setAside, unpack } from "./unpack.ts";
+import { ZfsMirror } from "./zfs-mirror.ts";
 
 export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
   readonly node: string;
   readonly dataDir: string;
   readonly launcher: Pick<Launcher, "locate">;
+  readonly driver: (storage: Storage) => Promise<DiskDriver>;
   readonly tasks: () => readonly Task[];
   readonly onChange: () => void;
 }
@@ -31,6 +32,7 @@ export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
 /** It lasts as long as its order's index. */
 interface Part {
   readonly index: number;
+  readonly storage: Storage;
   readonly over: AbortController;
   holders: Holders;
   report?: HolderReport;
@@ -57,10 +59,10 @@ export class Replicator {
       over.abort(new Error("the volume's order has changed"));
       this.#parts.delete(id);
     }
-    for (const [id, { wanted, index, holders }] of orders) {
+    for (const [id, { wanted, index, holders, ...storage }] of orders) {
       if (wanted !== "kept" || holders === undefined) continue;
       const known = this.#parts.get(id);
-      const part = Object.assign(known ?? { index, over: new AbortController() }, { holders });
+      const part = Object.assign(known ?? { index, storage, over: new AbortController() }, { holders });
       this.#parts.set(id, part);
       if (known === undefined) this.#settle(id, part);
     }
@@ -93,13 +95,16 @@ export class Replicator {
     const copy = (part.copy = new AbortController());
     void end.closed.then(() => copy.abort());
     const signal = AbortSignal.any([part.over.signal, copy.signal]);
-    const [records, folder] = [new Records(end, signal), volumeFolder(this.#o.dataDir, id)];
+    const records = new Records(end, signal);
     end.send({ t: "opened" });
     await this.#inTurn(id, async () => {
       signal.throwIfAborted();
-      if (t === "volume-receive") return receiveCopy(records, folder);
+      const mirror = await this.#mirrorOf(id, part.storage);
+      if (t === "volume-receive") return claimSendersEpoch(records, mirror).then(() => mirror.receive(records, signal));
+      if (!(await mirror.hasData())) throw new Error("the volume's data is missing");
+      await records.write("epoch", JSON.stringify(await markOf(mirror.place)));
       const writer = () => this.#writers(id).find(({ pid }) => pid !== undefined);
-      end.send({ t: "copied", ...(await sendCopy(records, { folder, maxPauseMs, writer }, signal)) });
+      end.send({ t: "copied", ...(await mirror.send(records, { maxPauseMs, writer }, signal)) });
     });
     // The primary has the last word.
     if (t === "volume-receive") await end.closed;
@@ -123,29 +128,35 @@ export class Replicator {
   }
 
   /** Undefined while a task has data that is not the primary's any more. */
-  async #arrange(id: string, { index, holders, over, report }: Part): Promise<HolderReport | undefined> {
+  async #arrange(id: string, { index, storage, holders, over, report }: Part): Promise<HolderReport | undefined> {
     const { node, dataDir } = this.#o;
-    const [place, isReplica, { promoted }] = [volumeFolder(dataDir, id), holders.replica === node, holders];
+    const [mirror, isReplica, { promoted }] = [await this.#mirrorOf(id, storage), holders.replica === node, holders];
     let unpacked = report?.unpacked;
     if (report === undefined) this.#writers(id).forEach(thaw);
     if (holders.primary === node) {
-      if (promoted !== null && existsSync(place)) {
-        if (compareEpochs(await markOf(place), promoted) < 0) await claimEpoch(place, promoted);
-        await removeTree(replicaFolder(place));
+      if (promoted !== null && (await mirror.hasData())) {
+        await notePromotion(dataDir, id, promoted);
+        if (compareEpochs(await markOf(mirror.place), promoted) < 0) await claimEpoch(mirror.place, promoted);
+        await mirror.dropCopy();
       }
     } else if (this.#writers(id).length > 0) return undefined;
     else if (isReplica && holders.promoting)
-      unpacked ??= await unpack(place, index, over.signal).then(
+      unpacked ??= await mirror.promote(index, over.signal).then(
         () => true as const,
         (error: unknown) => ({ fault: reasonOf(error) }),
       );
     else {
-      await setAside(place);
-      if (!isReplica && holders.superseded) await removeTree(replicaFolder(place));
+      await forgetPromotion(dataDir, id);
+      await mirror.setAside();
+      if (!isReplica && holders.superseded) await mirror.dropCopy();
     }
-    const paths = (await namesOf(dirname(place))).toSorted().map((name) => join(dirname(place), name));
-    const leftovers = paths.filter((path) => path.startsWith(`${place}@aside-`) || (!isReplica && path === replicaFolder(place)));
-    return { index, leftovers: leftovers.slice(-leftoversMax), ...(unpacked && { unpacked }) };
+    const { aside, copy } = await mirror.remains();
+    return { index, leftovers: [...aside, ...(isReplica ? [] : copy)].slice(-leftoversMax), ...(unpacked && { unpacked }) };
+  }
+
+  async #mirrorOf(id: string, storage: Storage): Promise<Mirror> {
+    const { disks, place } = await locateVolume({ runtimes: this.#o, dataDir: this.#o.dataDir }, id, storage);
+    return disks instanceof ZfsDriver ? new ZfsMirror(place, id, disks) : fileMirror(place);
   }
 
   #writers(id: string) {
@@ -159,4 +170,11 @@ export class Replicator {
     this.#steps.set(id, done);
     return done;
   }
+}
+
+/** Like a start, so the replica refuses a primary that a later one has followed. */
+async function claimSendersEpoch(records: Records, { place }: Mirror): Promise<void> {
+  const { generation, index } = JSON.parse((await records.read("epoch")).content.toString()) as Epoch;
+  if (![generation, index].every(Number.isSafeInteger)) throw new Error("the sender has named no epoch");
+  await claimEpoch(place, { generation, index });
 }

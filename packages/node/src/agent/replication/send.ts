@@ -1,27 +1,21 @@
-/** The primary's end of a copy. */
-import { existsSync } from "node:fs";
-import { markOf } from "../runtime/disks/epoch-mark.ts";
+/** The primary's end of a copy of files. */
 import { addEntry, chunksOf, filesOf, hole, isSameListing, type Entry, type Listing } from "./listing.ts";
+import type { Source } from "./mirror.ts";
 import { pass } from "./pass.ts";
-import { whilePaused, type Writer } from "./pause.ts";
+import { whilePaused } from "./pause.ts";
 import type { Records } from "./records.ts";
+import { Spool } from "./spool.ts";
 
-export interface Source {
-  readonly folder: string;
-  readonly maxPauseMs: number;
-  /** The task that runs with the volume now. */
-  readonly writer: () => Writer | undefined;
-}
-
-/** Resolves when the replica has synced the state of a moment at least `afterMs` after the call. */
-export async function sendCopy(records: Records, { folder, maxPauseMs, writer }: Source, signal: AbortSignal) {
+export async function sendFiles(records: Records, folder: string, { maxPauseMs, writer }: Source, signal: AbortSignal) {
   const began = performance.now();
-  if (!existsSync(folder)) throw new Error("the volume's data is missing");
-  await records.write("epoch", JSON.stringify(await markOf(folder)));
   let { listing, held } = await inventory(records);
   let afterMs = 0;
-  const onChunk = async (digest: string, bytes: Buffer): Promise<void> => {
-    if (!held.has(digest)) await records.write("chunk", bytes);
+  let spool: Spool | undefined;
+  let isSecond = false;
+  const onChunk = async (digest: string, bytes: Buffer, settled: boolean): Promise<void> => {
+    // If the chunk is new, a third pass follows, and reads this busy file again.
+    if (isSecond && !settled) return;
+    if (!held.has(digest) && (await spool?.add(bytes)) !== true) await records.write("chunk", bytes);
     held.add(digest);
   };
   /** True if it finds what the pass before has found. */
@@ -41,12 +35,20 @@ export async function sendCopy(records: Records, { folder, maxPauseMs, writer }:
   await records.writeListing(listing);
   await records.write("draft");
   held = chunksOf(listing);
+  isSecond = true;
   if (!(await repeat())) {
+    isSecond = false;
     const task = writer();
     const inPause = async (over: AbortSignal, isWhole: boolean): Promise<boolean> =>
       (await repeat(over)) || (isWhole && writer()?.pid === task?.pid) || (await repeat(over)) || repeat(over);
-    const isStill = task === undefined ? await repeat() : await whilePaused(task, maxPauseMs, inPause);
-    if (!isStill) throw new Error("a process that the agent cannot pause keeps changing the files");
+    spool = await Spool.beside(folder);
+    try {
+      const isStill = task === undefined ? await repeat() : await whilePaused(task, maxPauseMs, inPause);
+      if (!isStill) throw new Error("a process that the agent cannot pause keeps changing the files");
+      for await (const bytes of spool.chunks()) await records.write("chunk", bytes);
+    } finally {
+      await spool.close();
+    }
   }
   await records.writeListing(listing);
   await records.write("done");

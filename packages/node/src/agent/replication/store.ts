@@ -8,6 +8,12 @@ import { addEntry, chunksOf, type Entry, type Listing } from "./listing.ts";
 
 const reserveBytesMax = 2 * 2 ** 30;
 
+/** A tenth of the disk stays free, at most 2 GiB: a member's log may be on it. */
+export async function hasRoom(folder: string, bytes: number): Promise<boolean> {
+  const { bavail, blocks, bsize } = await statfs(folder);
+  return bavail * bsize - bytes >= Math.min(reserveBytesMax, (blocks * bsize) / 10);
+}
+
 export class ReplicaStore {
   readonly path: string;
 
@@ -54,11 +60,8 @@ export class ReplicaStore {
     await writeFile(join(this.path, "new", hash("sha256", bytes)), bytes, { mode: 0o600 });
   }
 
-  /** A tenth of the disk stays free, at most 2 GiB: a member's log may be on it. */
   async expectRoom(bytes: number): Promise<void> {
-    const { bavail, blocks, bsize } = await statfs(this.path);
-    if (bavail * bsize - bytes < Math.min(reserveBytesMax, (blocks * bsize) / 10))
-      throw new Error(`there is no room for ${this.path}`);
+    if (!(await hasRoom(this.path, bytes))) throw new Error(`there is no room for ${this.path}`);
   }
 
   /** So copies that fail do not pile up. */

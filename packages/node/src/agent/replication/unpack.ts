@@ -3,14 +3,19 @@ import { existsSync } from "node:fs";
 import { chmod, lchown, link, lutimes, mkdir, open, rename, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { syncPath } from "../runtime/disks/epoch-mark.ts";
+import { finishRestore, restoredFolder, snapshotsFolder } from "../runtime/disks/folder-content.ts";
 import { removeTree } from "../runtime/remove-tree.ts";
 import { bytesOf, chunkBytes, hole, type Entry, type FileEntry } from "./listing.ts";
+import { timeText } from "./mirror.ts";
 import { ReplicaStore } from "./store.ts";
 
-/** Data that is not the primary's any more may hold writes that nobody else has. */
+/** With its snapshots. */
 export async function setAside(place: string): Promise<void> {
+  if (existsSync(restoredFolder(place))) await finishRestore(place);
   if (!existsSync(place)) return;
-  await rename(place, `${place}@aside-${new Date().toISOString().replaceAll(/[-:]/g, "")}`);
+  const aside = `${place}@aside-${timeText()}`;
+  if (existsSync(snapshotsFolder(place))) await rename(snapshotsFolder(place), snapshotsFolder(aside));
+  await rename(place, aside);
   await syncPath(dirname(place));
 }
 

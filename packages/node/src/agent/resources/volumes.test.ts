@@ -16,6 +16,7 @@ function setUp(driver: "folder" | "shared") {
   const root = join(dir, "aether-volumes");
   mkdirSync(root);
   const node = (view: Partial<View>) => ({
+    node: "a1",
     dataDir: driver === "shared" ? mkdtempSync(join(dir, "node-")) : dir,
     runtimes: { driver: async () => (driver === "shared" ? new SharedDriver(dir) : folderDriver(dir)) },
     view: () => ({ ...emptyView, ...view }),
@@ -39,6 +40,10 @@ it.each(["folder", "shared"] as const)("a %s volume refuses an older epoch, also
 
 it("a volume that was used does not start empty", async () => {
   await expect(setUp("folder").start(1, 1, { "volume/web.0.data": { used: true } })).rejects.toThrow("is missing");
+});
+
+it("a node that is no longer the primary starts nothing with its stale data", async () => {
+  await expect(setUp("folder").start(1, 1, { "volume/web.0.data": { holders: { primary: "a2" } } })).rejects.toThrow("on a2 now");
 });
 
 it("a bare mount point gets no data, and confirms no deletion", async () => {

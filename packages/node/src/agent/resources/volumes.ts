@@ -7,6 +7,7 @@ import { accountOf } from "../runtime/account.ts";
 import { slow } from "../runtime/disks/content.ts";
 import { childProcesses, claimEpoch, markFolder, ownThreads, refuseOlder } from "../runtime/disks/epoch-mark.ts";
 import { volumeFolder } from "../runtime/disks/folder.ts";
+import { forgetPromotion } from "../runtime/disks/promotion-note.ts";
 import type { Runtimes } from "../runtime/list.ts";
 import type { AttachedDisk, Task } from "../runtime/runtime.ts";
 import { runTool } from "../runtime/tool.ts";
@@ -14,6 +15,7 @@ import { runTool } from "../runtime/tool.ts";
 type Entry = Assignment["template"]["volumes"][number];
 
 export interface VolumeSources {
+  readonly node: string;
   readonly dataDir: string;
   readonly runtimes: Pick<Runtimes, "driver">;
   readonly view: () => View;
@@ -34,6 +36,7 @@ export async function deleteVolume(sources: VolumeSources, id: string, storage: 
   // The order may be from a stored view, and another node may have made the volume anew since.
   if (isShared(storage.driver)) await refuseOlder(place, epoch, files);
   await sources.copied?.(id);
+  await forgetPromotion(sources.dataDir, id);
   await disks.delete(id);
   await files.remove(markFolder(place));
 }
@@ -55,6 +58,9 @@ async function attachWriter(sources: VolumeSources, assignment: Assignment, entr
   const { disks, place, files } = await locateVolume(sources, id, entry);
   const order = sources.view().things[`volume/${id}`] as VolumeOrder | undefined;
   if (order?.used === true && !(await disks.has(id))) throw new Error(`the data of volume ${id} is missing`);
+  // After a recovery a placement from before a promotion can come back.
+  if ((order?.holders?.primary ?? sources.node) !== sources.node)
+    throw new Error(`the volume ${id} is on ${order?.holders?.primary} now`);
   await claimEpoch(place, { generation, index }, files);
   const disk = await disks.attach(id, entry.sizeBytes, template.kind === "vm" ? "device" : "folder");
   if (entry.mode !== undefined) await runTool("chmod", [entry.mode.toString(8), "--", disk.path]);

@@ -6,7 +6,7 @@ import { runTool, tolerate } from "../tool.ts";
 import { checkedName, isSnapshotName, noData, noSnapshot, oldestFirst, slow } from "./content.ts";
 import type { Disk, Hold, OpenSnapshot, Snapshot, VolumeContent } from "./content.ts";
 
-const snapshotsFolder = (place: string): string => `${place}@snapshots`;
+export const snapshotsFolder = (place: string): string => `${place}@snapshots`;
 /** Nothing in it counts: unfinished copies, and what is being deleted. */
 const scratchFolder = (place: string): string => `${place}@scratch`;
 /** Complete and synced. It is the volume from the moment that it has this name. */

@@ -1,0 +1,28 @@
+/** How the data of one volume is copied and promoted. The replicator decides when. */
+import type { Writer } from "./pause.ts";
+import type { Records } from "./records.ts";
+
+export interface Source {
+  readonly maxPauseMs: number;
+  /** The task that runs with the volume now. */
+  readonly writer: () => Writer | undefined;
+}
+
+export interface Mirror {
+  /** The volume's folder, or where that would be. The epoch mark is beside it. */
+  readonly place: string;
+  hasData(): Promise<boolean>;
+  /** Resolves when the replica has synced the state of a moment at least `afterMs` after the call. */
+  send(records: Records, source: Source, signal: AbortSignal): Promise<{ readonly afterMs: number; readonly bytes: number }>;
+  /** Until it resolves, the copy before stays whole. */
+  receive(records: Records, signal: AbortSignal): Promise<void>;
+  /** Makes the copy the volume's data, once for the order of this index. `setAside` gives the promotion up, and keeps the copy. */
+  promote(index: number, signal: AbortSignal): Promise<void>;
+  /** Data that is not the primary's any more may hold writes that nobody else has. */
+  setAside(): Promise<void>;
+  dropCopy(): Promise<void>;
+  /** What was set aside, the oldest first, and the copy if there is one. */
+  remains(): Promise<{ readonly aside: readonly string[]; readonly copy: readonly string[] }>;
+}
+
+export const timeText = (): string => new Date().toISOString().replaceAll(/[-:]/g, "");

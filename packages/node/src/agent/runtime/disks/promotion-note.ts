@@ -1,0 +1,36 @@
+/** A node's own note that a promotion has made it a volume's primary. It outlasts a recovery that has lost that promotion. */
+import { mkdir, rm, writeFile } from "node:fs/promises";
+import { dirname } from "node:path";
+import { compareEpochs, type Epoch } from "@aether/core/kernel/view";
+import type { VolumeOrder } from "@aether/core/volume/order";
+import { textIn } from "../../telemetry/reading.ts";
+import { syncPath } from "./epoch-mark.ts";
+import { volumeFolder } from "./folder.ts";
+
+const fileOf = (dataDir: string, id: string): string => `${volumeFolder(dataDir, id)}@promoted`;
+
+/** The note, if it is newer than `than`. */
+function newerNote(dataDir: string, id: string, than: Epoch | null): Epoch | null {
+  const [, generation, index] = /^(\d+)\.(\d+)\n$/.exec(textIn(fileOf(dataDir, id))) ?? [];
+  const noted = { generation: Number(generation), index: Number(index) };
+  return compareEpochs(noted, than ?? { generation: 0, index: 0 }) > 0 ? noted : null;
+}
+
+export async function notePromotion(dataDir: string, id: string, { generation, index }: Epoch): Promise<void> {
+  const [file, text] = [fileOf(dataDir, id), `${generation}.${index}\n`];
+  if (textIn(file) === text) return;
+  await mkdir(dirname(file), { recursive: true, mode: 0o700 });
+  await writeFile(file, text, { flush: true });
+  await syncPath(dirname(file));
+}
+
+export const forgetPromotion = (dataDir: string, id: string): Promise<void> => rm(fileOf(dataDir, id), { force: true });
+
+/** Receipts by thing. They are read at once, because the agent's first report after a recovery must have them. */
+export const lostPromotions = (dataDir: string, orders: ReadonlyMap<string, VolumeOrder>): Record<string, { promoted: Epoch }> =>
+  Object.fromEntries(
+    [...orders].flatMap(([id, { wanted, holders }]) => {
+      const promoted = wanted === "kept" && holders?.reclaims === true ? newerNote(dataDir, id, holders.promoted) : null;
+      return promoted === null ? [] : [[`volume/${id}`, { promoted }]];
+    }),
+  );
