@@ -28,7 +28,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     deleting: wanted === "deleted",
     inUse: userOfVolume(world, id)?.row.node === node,
     replication: declared === undefined && replica === null ? null : replication,
-    promoted: promoted && { from: promoted.from, at: promoted.at, lossMs: promoted.lossMs },
+    promoted: promoted?.lossMs == null ? null : { from: promoted.from, at: promoted.at, lossMs: promoted.lossMs },
     leftovers,
     ...(row.location !== undefined && { location: row.location }),
     workload: writerOf(volume),

@@ -33,7 +33,8 @@ interface Promotion {
   readonly epoch: Epoch;
   readonly from: string;
   readonly at: number;
-  readonly lossMs: number;
+  /** Null: a recovery has lost the record of it. */
+  readonly lossMs: number | null;
 }
 
 type HolderEvent = Extract<
@@ -176,11 +177,11 @@ const restoredOn = (row: VolumeRow, node: string): VolumeRow =>
   row.node === node || isShared(row.driver)
     ? { ...row, node }
     : { ...row, node, promoted: null, leftovers: leftoversWith(row, row.node, null) };
-/** The other holder sets its data aside. What the lost promotion cost is not known any more. */
+/** The other holder sets its data aside. */
 function reclaimed(row: VolumeRow, { node, epoch }: { node: string; epoch: Epoch }, { index, at }: EventContext): VolumeRow {
   const from = holdersOf(row).find((holder) => holder !== node);
   const leftovers = from === undefined ? row.leftovers : leftoversWith(row, from, null);
-  return { ...row, ...unreplicated, index, node, leftovers, promoted: { epoch, from: from ?? node, at, lossMs: 0 } };
+  return { ...row, ...unreplicated, index, node, leftovers, promoted: { epoch, from: from ?? node, at, lossMs: null } };
 }
 
 function leftoversWith({ leftovers }: VolumeRow, node: string, folders: readonly string[] | null): VolumeRow["leftovers"] {
