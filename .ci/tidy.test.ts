@@ -107,7 +107,8 @@ describe("source files", () => {
         file === "packages/node/src/aetherd.ts" ||
         file === "packages/node/src/daemon/aetherd-agent.ts" ||
         file === "packages/node/src/daemon/testing/deadman-guest.ts" ||
-        /^packages\/cli\/src\/testing\/(fake-cloud|hosts-lab|hosts-guest|container-guest)\.ts$/.test(file) ||
+        file === "packages/node/src/replication/testing/storage-guest.ts" ||
+        /^packages\/cli\/src\/testing\/(fake-cloud|hosts-lab|hosts-guest|container-guest|storage-trial)\.ts$/.test(file) ||
         /^packages\/sim\/src\/(sim|soak|jitter|mutants\/(mutants|run-seeds)|chaos\/chaos)\.ts$/.test(file),
     );
     const live = new Set(roots);

@@ -38,6 +38,7 @@ describe("a volume at a location", { timeout: 180_000 }, () => {
   it("is read by a second workload, which cannot write", async () => {
     await run("report", 'size = "1MiB"\nfrom = "db"\naccess = "read-only"');
     expect(await aether("exec report -- cat data/starts")).toBe("db ");
+    expect(await aether("volume show db.0.data")).toContain(`location ${disk} writer db readers report.0.`);
     expect(await aether("exec report -- touch data/mine", 1)).toContain("Read-only file system");
   });
 
@@ -47,6 +48,13 @@ describe("a volume at a location", { timeout: 180_000 }, () => {
     await aether("workload remove db --purge --yes");
     await expect.poll(starts, patiently).toBe("db\npg\n");
     expect(await aether("volume list")).toMatch(/db.0.data a1 folder 2(\.0)? MiB in use/);
+  });
+
+  it("is rolled back under its new writer", async () => {
+    await aether("volume snapshot db.0.data --name before");
+    writeFileSync(join(data, "starts"), "damaged\n");
+    await aether("volume restore db.0.data --snapshot before --yes");
+    await expect.poll(starts, patiently).toBe("db\npg\npg\n");
   });
 
   it("is deleted with its last writer", async () => {

@@ -1,6 +1,7 @@
 import type { VolumeShown } from "@aether/core/scheduler/shapes";
 import { bytesText } from "@aether/core/text/bytes-text";
 import { spanText } from "@aether/core/text/span-text";
+import { isShared } from "@aether/core/workload-spec/storage";
 import type { CatalogShown } from "@aether/core/volume-backup/shapes";
 import { allItems } from "../context/list-items.ts";
 import type { Run } from "../shell/command.ts";
@@ -23,7 +24,7 @@ const columns: readonly Column<VolumeShown & { readonly backup: CatalogShown | n
   {
     title: "MAY LOSE",
     cell: ({ driver, replication }) =>
-      driver === "shared" ? "-" : replication?.lossMs == null ? "all" : spanText(replication.lossMs),
+      isShared(driver) ? "-" : replication?.lossMs == null ? "all" : spanText(replication.lossMs),
   },
   { title: "LAST BACKUP", cell: ({ backup }) => backup?.backups.map(({ at }) => momentText(at)).at(-1) ?? "-", spare: 2 },
   { title: "SNAPSHOTS", cell: ({ backup }) => String(backup?.snapshots.length ?? 0), right: true, wide: true },

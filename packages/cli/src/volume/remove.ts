@@ -24,8 +24,8 @@ const removeSnapshot = withBackups(async (session) => {
 const removeVolume: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const id = call.arg("volume");
-    const { node, inUse, replication } = await requireVolume(api, id);
-    if (inUse) throw new Failure(exit.rejected, `volume ${id} is in use`, `first: aether workload stop ${id.split(".")[0]}`);
+    const { node, inUse, replication, workload = id.split(".")[0] } = await requireVolume(api, id);
+    if (inUse) throw new Failure(exit.rejected, `volume ${id} is in use`, `first: aether workload stop ${workload}`);
     const replica = replication?.node == null ? "" : `, and its replica on ${replication.node},`;
     const copies = removalText((await readCatalogs(api, id)).get(id));
     await confirmByName(shell, `this deletes the data of ${id} on ${node}${replica} for good${copies}`, id, call.switched("yes"));

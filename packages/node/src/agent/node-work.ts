@@ -20,6 +20,7 @@ import { secretsIn } from "./resources/secrets.ts";
 import type { FetchSecrets } from "./resources/fetch-secrets.ts";
 import { TaskSecrets } from "./resources/task-secrets.ts";
 import { TaskStore } from "./resources/task-store.ts";
+import { lostPromotions } from "./runtime/disks/promotion-note.ts";
 import { Runtimes } from "./runtime/list.ts";
 import type { ExecRequest, Execution } from "./runtime/runtime.ts";
 import { logName } from "./runtime/shim.ts";
@@ -66,6 +67,7 @@ export class NodeWork implements Work {
   readonly #jobs: LazyJobs;
   #view = emptyView;
   #volumes: ReadonlyMap<string, VolumeOrder> = new Map();
+  #lostPromotions = {};
   #replicator: Replicator | undefined;
   #loading: Promise<void> | undefined;
   #change: NodeJS.Immediate | undefined;
@@ -150,7 +152,7 @@ export class NodeWork implements Work {
 
   observe(): ReturnType<Work["observe"]> {
     const seen = { ...this.#supervisor.observe(), ...this.#deadman.report };
-    return { ...seen, states: { ...this.#replicator?.states, ...this.#jobs.states, ...seen.states } };
+    return { ...seen, states: { ...this.#lostPromotions, ...this.#replicator?.states, ...this.#jobs.states, ...seen.states } };
   }
 
   async copyVolume(end: StreamEnd, order: CopyOrder): Promise<void> {
@@ -199,14 +201,15 @@ export class NodeWork implements Work {
   }
 
   #replicate({ view, settled }: Orders): void {
+    this.#lostPromotions = settled ? {} : lostPromotions(this.#o.folder.path, volumesOf(view));
     this.#volumes = settled && !this.#isClosed ? volumesOf(view) : new Map();
     this.#replicator?.obey(this.#volumes);
     if ([...this.#volumes.values()].every(({ holders }) => holders === undefined)) return;
     const load = async (): Promise<void> => {
       const { Replicator } = await import("./replication/replicator.ts");
       if (this.#isClosed) return;
-      const [dataDir, { launcher }] = [this.#o.folder.path, this.#runtimes];
-      this.#replicator = new Replicator({ ...this.#o, dataDir, launcher, tasks: () => this.#supervisor.tasks });
+      const [dataDir, { launcher, driver }] = [this.#o.folder.path, this.#runtimes];
+      this.#replicator = new Replicator({ ...this.#o, dataDir, launcher, driver, tasks: () => this.#supervisor.tasks });
       this.#replicator.obey(this.#volumes);
     };
     this.#loading ??= load().catch((error: unknown) => this.#o.log.warn("volume-stuck", { why: reasonOf(error) }));

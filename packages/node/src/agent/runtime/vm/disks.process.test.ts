@@ -47,6 +47,14 @@ describe.skipIf(!has("qemu-img"))("a root disk", () => {
     await expect(prepare()).rejects.toThrow(`image names a ${kind} file`);
   });
 
+  it("on a qcow2 volume is a full copy of the volume's size", async () => {
+    writeFileSync(join(folder, "image"), "raw");
+    const task = taskWith({ volumes: [{ name: "root", path: "/", sizeBytes: 9 * MiB, driver: "qcow2" }] });
+    await prepareDisks({ ...task, volumes: { root: { type: "folder", path: folder } } }, new AbortController().signal);
+    expect(tool("qemu-img", "info", "disk.qcow2")).toMatch(/format: qcow2\nvirtual size: 9 MiB(?!.*backing)/s);
+    tool("qemu-img", "compare", "image", "disk.qcow2");
+  });
+
   it("is refused for a compressed image", async () => {
     writeFileSync(join(folder, "image"), gzipSync("raw"));
     await expect(prepare()).rejects.toThrow("format gzip");

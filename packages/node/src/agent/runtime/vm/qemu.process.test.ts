@@ -109,16 +109,23 @@ describe.skipIf(!canRunGuests)("QEMU", () => {
       await runtime.remove(task);
       expect(readdirSync(task.folder)).not.toContain("root.disk");
 
-      const volumes = [volume("data", "/data"), volume("root", "/")];
-      const command = ["sh", "-c", "cat /data/note; echo kept$((1 + 1)) >/kept; exit 3"];
+      const volumes = [volume("data", "/data"), volume("root", "/"), { ...volume("more", "/more"), driver: "qcow2" } as const];
+      const command = ["sh", "-c", "cat /data/note; echo kept$((1 + 1)) | tee /kept >/more/kept; exit 3"];
       const job = guest(
         { command, image: file("disk.raw"), volumes, vm: { ...linux, machine: "microvm" } },
-        { volumes: { ...task.volumes, root: { type: "folder", path: folder("root") } } },
+        {
+          volumes: {
+            ...task.volumes,
+            root: { type: "folder", path: folder("root") },
+            more: { type: "folder", path: folder("more") },
+          },
+        },
       );
       await boot(newAgent(job), job);
       expect(await exitOf(newAgent(job), job)).toMatchObject({ code: 3 });
       expect(logOf(job)).toContain("last words");
       expect(readFileSync(join(folder("root"), "disk.raw")).includes("kept2")).toBe(true);
+      expect(readFileSync(join(folder("more"), "disk.qcow2")).includes("kept2")).toBe(true);
     });
   });
 
