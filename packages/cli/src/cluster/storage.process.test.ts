@@ -51,6 +51,7 @@ describe("a volume at a location", { timeout: 180_000 }, () => {
   });
 
   it("is rolled back under its new writer", async () => {
+    await aether("workload remove report --purge --yes");
     await aether("volume snapshot db.0.data --name before");
     writeFileSync(join(data, "starts"), "damaged\n");
     await aether("volume restore db.0.data --snapshot before --yes");
@@ -58,7 +59,6 @@ describe("a volume at a location", { timeout: 180_000 }, () => {
   });
 
   it("is deleted with its last writer", async () => {
-    await aether("workload remove report --purge --yes");
     await aether("workload remove pg --purge --volumes --yes");
     await expect.poll(() => readdirSync(join(disk, "aether-volumes")), patiently).toEqual([]);
   });
