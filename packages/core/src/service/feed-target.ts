@@ -4,11 +4,8 @@ import { Address, listOf, matching } from "../kernel/fields.ts";
 import { Name } from "../workload-spec/spec.ts";
 
 /** Whoever sets a feed chooses where its secret is sent, so a feed gets no other secret. */
-export const isFeedSecret = (reference: string): boolean => /^\$\{secrets:feeds\/[^\s{}]{1,250}\}$/.test(reference);
-
-export const FeedSecret = Schema.String.check(
-  Schema.makeFilter((reference: string) => isFeedSecret(reference) || "expected a reference such as ${secrets:feeds/dns-key}"),
-);
+const secretUnder = (folder: string) =>
+  matching(new RegExp(String.raw`^\$\{secrets:${folder}/[^\s{}]{1,250}\}$`), `a reference such as \${secrets:${folder}/NAME}`);
 
 /** 120 characters leave room for the longest name of an instance. */
 const DomainName = matching(
@@ -29,7 +26,7 @@ export const ZoneTarget = Schema.Struct({
   domain: DomainName,
   keyName: DomainName,
   algorithm: Schema.Literals(tsigAlgorithms),
-  secret: FeedSecret,
+  secret: secretUnder("dns"),
   tenants,
 });
 export type ZoneTarget = typeof ZoneTarget.Type;
@@ -37,7 +34,7 @@ export type ZoneTarget = typeof ZoneTarget.Type;
 export const ConsulTarget = Schema.Struct({
   type: Schema.Literal("consul"),
   url: matching(/^https?:\/\/[\w.:[\]-]{1,260}$/, "http[s]://HOST[:PORT], without user or password"),
-  secret: Schema.optionalKey(FeedSecret),
+  secret: Schema.optionalKey(secretUnder("consul")),
   tenants,
 });
 export type ConsulTarget = typeof ConsulTarget.Type;

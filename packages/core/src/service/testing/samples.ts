@@ -13,7 +13,7 @@ export const samples = [
       domain: "aether.example.org",
       keyName: "aether",
       algorithm: "hmac-sha256",
-      secret: "${secrets:feeds/office}",
+      secret: "${secrets:dns/office}",
       tenants: ["shop"],
     },
   }),

@@ -1,0 +1,100 @@
+/** The records of the cluster's domain, for the endpoints of one view. */
+import { isVisibleTo, type Endpoint } from "@aether/core/service/endpoint";
+import { clusterDomain, instanceName, namesOf, portLabels } from "@aether/core/service/naming";
+import { addressData, nameBytes, questionName, recordBytes, srvData, types, words } from "./wire.ts";
+
+/** Also of negative answers. */
+const ttlSeconds = 1;
+const cachedBytesMax = 4 * 2 ** 20;
+
+/** Encoded records. The answers are for the name of the first question. */
+export interface Records {
+  readonly answers: readonly Buffer[];
+  /** The addresses of SRV targets. */
+  readonly additionals: readonly Buffer[];
+}
+
+const noData: Records = { answers: [], additionals: [] };
+const soaData = Buffer.concat([
+  nameBytes(clusterDomain),
+  nameBytes(`hostmaster.${clusterDomain}`),
+  words(0, 1, 0, 3_600, 0, 600, 0, 3_600, 0, ttlSeconds),
+]);
+export const soaRecord = recordBytes(nameBytes(clusterDomain), types.SOA, ttlSeconds, soaData);
+
+export const isInZone = (name: string): boolean => name === clusterDomain || name.endsWith(`.${clusterDomain}`);
+
+export class Zone {
+  /** Each name without the domain, and each name above one, with the endpoints that make it exist. */
+  readonly #names = new Map<string, { readonly own: Endpoint[]; readonly below: Endpoint[] }>();
+  readonly #cache = new Map<string, Records | null>();
+  #cachedBytes = 0;
+
+  constructor(endpoints: Iterable<Endpoint>) {
+    for (const endpoint of endpoints)
+      for (const name of namesOf(endpoint)) {
+        this.#entry(name).own.push(endpoint);
+        for (let dot = name.indexOf("."); dot >= 0; dot = name.indexOf(".", dot + 1))
+          this.#entry(name.slice(dot + 1)).below.push(endpoint);
+      }
+  }
+
+  /** Null: for this tenant there is no such name, nor one below it (RFC 8020). `name` is in the zone. */
+  lookUp(tenant: string | null, name: string, type: number): Records | null {
+    const key = `${tenant ?? ""} ${type} ${name}`;
+    let found = this.#cache.get(key);
+    if (found !== undefined) return found;
+    found = this.#find(tenant, name.slice(0, -clusterDomain.length - 1), type);
+    if (this.#cachedBytes > cachedBytesMax) {
+      this.#cache.clear();
+      this.#cachedBytes = 0;
+    }
+    this.#cachedBytes += 400 + 200 * ((found?.answers.length ?? 0) + (found?.additionals.length ?? 0));
+    this.#cache.set(key, found);
+    return found;
+  }
+
+  #find(tenant: string | null, relative: string, type: number): Records | null {
+    if (relative === "")
+      return type === types.SOA ? { answers: [recordBytes(questionName, type, ttlSeconds, soaData)], additionals: [] } : noData;
+    const [, labels = "", name = ""] = /^((?:_[a-z0-9-]+\.)?_(?:tcp|udp)\.)?(.*)$/s.exec(relative) ?? [];
+    const { own = [], below = [] } = this.#names.get(name) ?? {};
+    const visible = own.filter((endpoint) => isVisibleTo(tenant, endpoint));
+    if (labels === "") {
+      if (visible.length === 0) return below.some((endpoint) => isVisibleTo(tenant, endpoint)) ? noData : null;
+      return type === types.SRV ? srvRecords(visible, ({ ports }) => ports[0]) : addressRecords(visible, type);
+    }
+    const named = srvRecords(visible, ({ ports }) => ports.find((port) => `${portLabels(port)}.` === labels));
+    if (type === types.SRV && named.answers.length > 0) return named;
+    return visible.some(({ ports }) => ports.some((port) => `.${portLabels(port)}.`.endsWith(`.${labels}`))) ? noData : null;
+  }
+
+  #entry(name: string) {
+    let entry = this.#names.get(name);
+    if (entry === undefined) this.#names.set(name, (entry = { own: [], below: [] }));
+    return entry;
+  }
+}
+
+/** ANY gets the addresses, as RFC 8482 allows. */
+function addressRecords(endpoints: readonly Endpoint[], type: number): Records {
+  const addresses = [...new Set(endpoints.map(({ host }) => host))].map(addressData);
+  const asked = addresses.filter((address) => type === address.type || type === types.ANY);
+  return { answers: asked.map((address) => recordBytes(questionName, address.type, ttlSeconds, address.data)), additionals: [] };
+}
+
+function srvRecords(
+  endpoints: readonly Endpoint[],
+  portOf: (endpoint: Endpoint) => { readonly port: number } | undefined,
+): Records {
+  // While an instance moves it has two endpoints, and a set of records has no duplicates.
+  const [answers, additionals] = [new Map<string, Buffer>(), new Map<string, Buffer>()];
+  for (const endpoint of endpoints) {
+    const port = portOf(endpoint)?.port;
+    if (port === undefined) continue;
+    const [target, { type, data }] = [`${instanceName(endpoint)}.${clusterDomain}`, addressData(endpoint.host)];
+    answers.set(`${target} ${port}`, recordBytes(questionName, types.SRV, ttlSeconds, srvData(port, target)));
+    additionals.set(`${target} ${endpoint.host}`, recordBytes(nameBytes(target), type, ttlSeconds, data));
+  }
+  return { answers: [...answers.values()], additionals: [...additionals.values()] };
+}

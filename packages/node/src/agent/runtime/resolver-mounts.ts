@@ -1,0 +1,44 @@
+/** Gives a program of the node a resolv.conf of its own, in a mount namespace. */
+import { readlinkSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { basename } from "node:path";
+import { quoted } from "@aether/core/text/shell-quote";
+import { textIn } from "../telemetry/reading.ts";
+import type { Task, TaskResolver } from "./runtime.ts";
+import { runTool } from "./tool.ts";
+
+export const mountLines = (files: TaskResolver["files"] = {}): readonly string[] =>
+  Object.entries(files).map(([path, source]) => `/bin/mount -n --bind -o ro ${quoted(source)} ${quoted(path)}`);
+
+/** For a command that runs as the agent's user. Its PATH may be the workload's. */
+export function withResolver({ resolver }: Pick<Task, "resolver">, command: readonly string[]): readonly string[] {
+  const mounts = mountLines(resolver?.files);
+  if (mounts.length === 0) return command;
+  return [
+    "/usr/bin/unshare",
+    "--mount",
+    "--propagation=slave",
+    "/bin/sh",
+    "-ec",
+    [...mounts, 'exec "$@"'].join("\n"),
+    "sh",
+    ...command,
+  ];
+}
+
+/** When a file is replaced on the node, as by a DHCP client, Linux drops what other mount namespaces have mounted over it. */
+export async function remount({ resolver }: Pick<Task, "resolver">, pid: number | undefined): Promise<void> {
+  const mounted = pid === undefined ? "" : textIn(`/proc/${pid}/mountinfo`);
+  const lost = Object.entries(resolver?.files ?? {}).filter(([, source]) => !mounted.includes(`/${basename(source)} `));
+  if (mounted === "" || lost.length === 0) return;
+  const namespace = await open(`/proc/${pid}/ns/mnt`);
+  try {
+    const held = `/proc/${process.pid}/fd/${namespace.fd}`;
+    // In a user namespace of its own, the workload may have chosen what /bin/sh is. It cannot come back from there.
+    if (readlinkSync(`/proc/${pid}/ns/user`) !== readlinkSync("/proc/self/ns/user")) return;
+    if (readlinkSync(held) === readlinkSync("/proc/self/ns/mnt")) return;
+    await runTool("nsenter", [`--mount=${held}`, "/bin/sh", "-ec", mountLines(Object.fromEntries(lost)).join("\n")]);
+  } finally {
+    await namespace.close();
+  }
+}

@@ -1,0 +1,112 @@
+/** Keeps services in Consul's catalog, on one external node: https://developer.hashicorp.com/consul/api-docs/catalog. */
+import { isDeepStrictEqual } from "node:util";
+import type { Endpoint } from "@aether/core/service/endpoint";
+import type { ConsulTarget } from "@aether/core/service/feed-target";
+import { answerBytesMax, requestMs, type Sink, type SinkOptions } from "./sink.ts";
+
+interface Registration {
+  readonly ID: string;
+  readonly Service: string;
+  readonly Address: string;
+  readonly Port: number;
+  readonly Meta: Readonly<Record<string, string>> | null;
+}
+
+interface CatalogNode {
+  readonly Node?: Pick<Registration, "Meta">;
+  readonly Services?: Readonly<Record<string, Registration>> | null;
+}
+
+const markKey = "aether-feed";
+const requestsAtOnce = 8;
+
+export class ConsulSink implements Sink {
+  readonly #url: string;
+  readonly #o: SinkOptions;
+  readonly #node: string;
+  #held: Map<string, Registration> | undefined;
+
+  constructor({ url, secret }: ConsulTarget, options: SinkOptions) {
+    // fetch would repeat a bad header in its error.
+    if (!/^[!-~]*$/.test(options.secret?.trim() ?? ""))
+      throw new Error(`${secret} is no token: it has spaces or special characters`);
+    this.#url = url;
+    this.#o = options;
+    this.#node = `aether-${options.owner.replace("/", "-")}`;
+  }
+
+  async sync(endpoints: readonly Endpoint[]): Promise<string> {
+    const isFirst = this.#held === undefined;
+    const held = (this.#held ??= this.#own(await this.#read()));
+    const wanted = new Map(endpoints.map((endpoint) => [endpoint.id, this.#registration(endpoint)]));
+    const gone = [...held.keys()].filter((id) => !wanted.has(id));
+    // The node is no machine: each service has its own address. 192.0.2.0/24 is routed nowhere (RFC 5737).
+    const node = { Node: this.#node, Address: "192.0.2.1", NodeMeta: { "external-node": "true", [markKey]: this.#o.owner } };
+    const requests = [
+      ...gone.map((id) => ["deregister", { Node: this.#node, ServiceID: id }] as const),
+      ...[...wanted.values()]
+        .filter((one) => !isDeepStrictEqual(one, held.get(one.ID)))
+        .map((one) => ["register", { ...node, Service: one }] as const),
+    ];
+    while (requests.length > 0)
+      await Promise.all(requests.splice(0, requestsAtOnce).map(([verb, body]) => this.#call(verb, body)));
+    this.#held = wanted;
+    if (wanted.size > 0 || (gone.length === 0 && !isFirst)) return "";
+    const left = await this.#read();
+    if (left !== null && Object.keys(left.Services ?? {}).length === 0) await this.#call("deregister", { Node: this.#node });
+    return "";
+  }
+
+  #registration({ id, service, slot, node, pool, tenant, host, ports }: Endpoint): Registration {
+    const named = Object.fromEntries(ports.map(({ name, port }) => [`port-${name}`, String(port)]));
+    const Meta = {
+      [markKey]: this.#o.owner,
+      instance: `${service}.${slot}`,
+      node,
+      pool,
+      ...(tenant !== undefined && { tenant }),
+      ...named,
+    };
+    return { ID: id, Service: service, Address: host, Port: ports[0]?.port ?? 0, Meta };
+  }
+
+  #own(node: CatalogNode | null): Map<string, Registration> {
+    const own = Object.values(node?.Services ?? {}).filter(({ Meta }) => Meta?.[markKey] === this.#o.owner);
+    return new Map(own.map(({ ID, Service, Address, Port, Meta }) => [ID, { ID, Service, Address, Port, Meta }]));
+  }
+
+  async #read(): Promise<CatalogNode | null> {
+    const node = (await this.#call(`node/${this.#node}?consistent`)) as CatalogNode | null;
+    if (node !== null && node.Node?.Meta?.[markKey] !== this.#o.owner)
+      throw new Error(`Consul at ${this.#url} has a node ${this.#node} that this feed has not made; give the feed another name`);
+    return node;
+  }
+
+  async #call(path: string, body?: object): Promise<unknown> {
+    const [token = "", what] = [this.#o.secret?.trim(), `Consul at ${this.#url}`];
+    const signal = AbortSignal.any([this.#o.signal, AbortSignal.timeout(requestMs)]);
+    const request = { signal, redirect: "manual", headers: token === "" ? {} : { "x-consul-token": token } } as const;
+    const [chunks, sent] = [new Array<Uint8Array>(), body && { method: "PUT", body: JSON.stringify(body) }];
+    let [status, size] = [0, 0];
+    try {
+      const response = await fetch(`${this.#url}/v1/catalog/${path}`, { ...request, ...sent });
+      status = response.status;
+      for await (const chunk of (response.body ?? []) as AsyncIterable<Uint8Array>) {
+        if ((size += chunk.length) > answerBytesMax) throw new Error("its answer has more than 64 MiB");
+        chunks.push(chunk);
+      }
+    } catch (error) {
+      const { message, cause } = error as Error;
+      throw new Error(`cannot reach ${what}: ${(cause as NodeJS.ErrnoException | undefined)?.code ?? message}`, { cause: error });
+    }
+    // The answer's text is not repeated, because it may name the token.
+    if (status === 401 || status === 403)
+      throw new Error(`${what} answers ${status}: the token needs node:write for ${this.#node}, and service:write`);
+    if (status !== 200) throw new Error(`${what} answers ${status}; see its log`);
+    try {
+      return JSON.parse(Buffer.concat(chunks).toString());
+    } catch {
+      throw new Error(`${what} does not answer with JSON; is that the address of its HTTP API?`);
+    }
+  }
+}
