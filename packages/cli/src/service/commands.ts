@@ -32,7 +32,7 @@ export const serviceCommands: readonly CommandSpec[] = [
     about: "What no flag names stays as it is. A new feed needs --consul, or --zone, --server, --key-name and --secret.",
     examples: [
       {
-        line: "aether service feed set lan --zone example.org --server ns1 \\\n    --key-name aether --secret '${secrets:dns/lan}'",
+        line: "aether service feed set lan --zone example.org --server ns1 --key-name aether --secret '${secrets:dns/lan}'",
         about: "",
       },
       { line: "aether service feed set consul --consul http://10.0.0.5:8500", about: "" },

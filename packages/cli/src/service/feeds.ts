@@ -18,7 +18,11 @@ import { withServices } from "./with-services.ts";
 
 const help = "see: aether service feed set --help";
 const domainName = (text: string): string => text.toLowerCase().replace(/\.$/, "");
-const consulFlags: FieldFlags<Partial<ConsulTarget>> = { tenants: ["tenants", parseList], secret: ["secret", (text) => (text === "none" ? undefined : parseReference(text, "consul"))], url: ["consul", parseUrl] };
+const consulFlags: FieldFlags<Partial<ConsulTarget>> = {
+  tenants: ["tenants", parseList],
+  secret: ["secret", (text) => (text === "none" ? undefined : parseReference(text, "consul"))],
+  url: ["consul", parseUrl],
+};
 const zoneFlags: FieldFlags<Partial<ZoneTarget>> = {
   tenants: ["tenants", parseList],
   secret: ["secret", (text) => parseReference(text, "dns")],
@@ -115,7 +119,10 @@ async function follow(api: Api, call: Invocation, hint: string): Promise<FeedSho
 /** These two refuse without repeating the text, which may be a secret. */
 function parseReference(text: string, folder: string): string {
   if (text.startsWith(`\${secrets:${folder}/`)) return text;
-  throw usage(`--secret takes a reference under ${folder}/, never the secret`, `write it in single quotes: '\${secrets:${folder}/NAME}'`);
+  throw usage(
+    `--secret takes a reference under ${folder}/, never the secret`,
+    `write it in single quotes: '\${secrets:${folder}/NAME}'`,
+  );
 }
 
 function parseUrl(text: string): string {

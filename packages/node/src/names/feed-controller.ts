@@ -74,7 +74,8 @@ async function syncFeed(
   };
   const sync = async (): Promise<string> => {
     if (progress.sink === undefined || progress.openAt <= timers.now()) {
-      const secret = target.secret === undefined ? undefined : await secrets.lookUp(target.secret, target.type === "dns" ? "zone" : "consul");
+      const secret =
+        target.secret === undefined ? undefined : await secrets.lookUp(target.secret, target.type === "dns" ? "zone" : "consul");
       progress.sink = await openSink(target, { owner: `${theCluster(world)?.id}/${id}`, secret, signal });
       progress.openAt = timers.now() + rereadMs;
     }

@@ -1,0 +1,30 @@
+/** The figures of names as markdown, and the goals judged from them. Pure. */
+import { atMost } from "../goals.ts";
+import { median } from "../statistics.ts";
+import { fixed, markdown } from "../table.ts";
+import { targetsTable } from "../targets.ts";
+import type { Load, NamesData } from "./figures.ts";
+
+const typical = (loads: readonly Load[], figure: keyof Load): number => median(loads.map((load) => load[figure]));
+
+export function namesBlock({ services, pace, sides, deaths }: NamesData): string {
+  const goals = [
+    atMost(`p99 at ${pace} queries a second`, typical(sides[0]?.paced ?? [], "p99Ms"), 2, " ms"),
+    ...Object.entries(deaths).map(([what, ms]) =>
+      atMost(`new answer after the ${what}'s death, worst`, Math.max(...ms) / 1_000, 5, " s"),
+    ),
+  ];
+  const loads = sides.map(({ name, flat, paced }) => [
+    name,
+    fixed(typical(flat, "perSecond"), 0),
+    ...[typical(flat, "p99Ms"), typical(paced, "p50Ms"), typical(paced, "p99Ms")].map((ms) => fixed(ms, 2)),
+    [...flat, ...paced].reduce((sum, { lost }) => sum + lost, 0),
+  ]);
+  const times = Object.entries(deaths).map(([what, ms]) => [what, ms.length, fixed(median(ms), 0), fixed(Math.max(...ms), 0)]);
+  return [
+    targetsTable(goals),
+    `A records of ${services} services, asked by dnsperf. Medians of the rounds.`,
+    markdown([["resolver", "answers a second, flat out", "p99 ms there", "paced p50 ms", "paced p99 ms", "lost"], ...loads]),
+    markdown([["SIGKILL of", "samples", "median ms", "worst ms"], ...times]),
+  ].join("\n\n");
+}

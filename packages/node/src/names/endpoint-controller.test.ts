@@ -1,0 +1,145 @@
+/** The real controller and rules under a manual clock. Silent agents and dead ports take as long as they may. */
+import { servicesIn } from "@aether/core/service/endpoint";
+import { endpoint } from "@aether/core/service/nouns";
+import type { Probe } from "@aether/core/service/probe";
+import { endpoints, limits } from "@aether/core/service/state";
+import { serviceVariables } from "@aether/core/service/variables";
+import { afterEach, describe, expect, it } from "vitest";
+import { Market } from "../auctions/testing/market.ts";
+import { makeLog } from "../process/log.ts";
+import { Runner } from "../runner/runner.ts";
+import { Broadcast } from "../sessions/broadcast.ts";
+import type { Question } from "../sessions/questions.ts";
+import { endpointController } from "./endpoint-controller.ts";
+
+const hosts = { a1: "10.0.0.1", a2: "10.0.0.2", a3: "10.0.0.3" };
+
+class Scene {
+  readonly market = new Market(...Object.keys(hosts));
+  readonly silent = new Set<string>();
+  readonly dead = new Set<string>();
+  #runner: Runner | undefined;
+
+  async lead(): Promise<void> {
+    const { store, clock } = this.market;
+    const log = makeLog(
+      (line) => this.market.logged.push(line),
+      () => new Date(0),
+    );
+    const askAgents = async ({ names, body, withinMs }: Question) => {
+      const reached = (body as Probe).targets.map(({ host }) => !this.dead.has(host));
+      if (names.some((name) => this.silent.has(name)) || reached.includes(false))
+        await new Promise<void>((resume) => clock.after(withinMs, resume));
+      return names.flatMap((name) => (this.silent.has(name) ? [] : { name, body: { reached } }));
+    };
+    await this.#runner?.stop();
+    this.#runner = new Runner([endpointController({ askAgents, timers: clock, log })], {
+      node: "n1",
+      store,
+      timers: clock,
+      clock,
+      log,
+    });
+  }
+
+  async run(name: string, protocol: "tcp" | "udp" = "tcp", replicas = 2): Promise<void> {
+    for (const [node, host] of Object.entries(hosts))
+      this.market.box(node).reports = { host, ports: [{ name: "sql", port: 5432 }] };
+    const constraints = { pool: "default", classes: [], nodes: ["a1", "a2"], labels: {}, notLabels: {} };
+    await this.market.run(
+      name,
+      { replicas, constraints, spread: { by: "node", strict: false } },
+      { ports: [{ name: "sql", protocol }] },
+    );
+  }
+
+  async listedAfter(ms: number): Promise<readonly string[]> {
+    await this.market.clock.advance(ms);
+    expect(this.market.logged).toEqual([]);
+    return Array.from(this.market.world.all(endpoints), ({ row }) => row.node).toSorted();
+  }
+}
+
+async function started(protocol?: "udp"): Promise<Scene> {
+  const scene = new Scene();
+  await scene.lead();
+  await scene.run("db", protocol);
+  expect(await scene.listedAfter(100)).toEqual(["a1", "a2"]);
+  return scene;
+}
+
+describe("endpoints", () => {
+  const usual = { ...limits };
+  afterEach(() => void Object.assign(limits, usual));
+
+  it.each([0, 400, 800, 1_200, 1_490])(
+    "of a node that dies %i ms into a round go within 4 s, and come back with it",
+    async (ms) => {
+      const scene = await started();
+      await scene.listedAfter(ms);
+      scene.silent.add("a2");
+      scene.dead.add(hosts.a2);
+      expect(await scene.listedAfter(4_000)).toEqual(["a1"]);
+      scene.silent.clear();
+      expect(await scene.listedAfter(2_000)).toEqual(["a1", "a2"]);
+    },
+  );
+
+  it("stay while only the agents are dead, and an idle node is the witness", async () => {
+    const scene = await started();
+    scene.silent.add("a1").add("a2");
+    const entries = scene.market.entries.length;
+    expect(await scene.listedAfter(10_000)).toEqual(["a1", "a2"]);
+    expect(scene.market.entries).toHaveLength(entries);
+    scene.dead.add(hosts.a1);
+    expect(await scene.listedAfter(4_000)).toEqual(["a2"]);
+  });
+
+  it("stay as they are without a witness, also under a new leader", async () => {
+    const scene = await started();
+    scene.silent.add("a2");
+    scene.dead.add(hosts.a2);
+    await scene.listedAfter(4_000);
+    scene.silent.add("a1").add("a3");
+    await scene.lead();
+    expect(await scene.listedAfter(10_000)).toEqual(["a1"]);
+  });
+
+  it("with UDP only stay until their node is lost", async () => {
+    const scene = await started("udp");
+    scene.silent.add("a2");
+    scene.dead.add(hosts.a2);
+    expect(await scene.listedAfter(10_000)).toEqual(["a1", "a2"]);
+    await scene.market.runner.stop();
+    await scene.market.contact("a2", "lost");
+    expect(await scene.listedAfter(100)).toEqual(["a1"]);
+  });
+
+  it("beyond the limits wait for room", async () => {
+    Object.assign(limits, { instancesOfService: 3, portsOfCluster: 4 });
+    const scene = await started();
+    await scene.run("web", "tcp", 5);
+    expect(await scene.listedAfter(100)).toHaveLength(4);
+    await scene.market.order("StopWorkload", "db");
+    expect(await scene.listedAfter(100)).toHaveLength(3);
+  });
+
+  it("reach views whole and as changes, but not those of 0.3.0, and make variables", async () => {
+    const { market } = await started();
+    const broadcast = new Broadcast(market.world, [endpoint]);
+    const things = JSON.parse(`{${broadcast.whole(4).things.join()}}`) as Record<string, unknown>;
+    expect(broadcast.whole(3).things).toEqual([]);
+    const db = servicesIn(things).get("db") ?? [];
+    expect(serviceVariables("my-db", db, 1)).toEqual({
+      AETHER_SERVICE_MY_DB_NAME: "my-db.service.aether",
+      AETHER_SERVICE_MY_DB_ADDRESSES: `${db[0]?.host}:5432,${db[1]?.host}:5432`,
+      AETHER_SERVICE_MY_DB_HOST: db[1]?.host,
+      AETHER_SERVICE_MY_DB_PORT: "5432",
+      AETHER_SERVICE_MY_DB_PORT_SQL: "5432",
+    });
+    await market.order("StopWorkload", "db");
+    const removed = [JSON.stringify(Object.keys(things)).slice(1, -1)];
+    expect([...broadcast.take(Object.keys(things))]).toEqual([[4, { things: [], removed }]]);
+    expect(broadcast.whole(4).things).toEqual([]);
+  });
+});
