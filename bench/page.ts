@@ -4,6 +4,7 @@ import { join, relative } from "node:path";
 import { agentsBlock } from "./agents/tables.ts";
 import { auctionsBlock } from "./auctions/tables.ts";
 import { writeCurves } from "./curves.ts";
+import { namesBlock } from "./names/tables.ts";
 import { fencingBlock } from "./fencing/tables.ts";
 import { loadResult, type PartName, type PointsData, type Results, type Saved } from "./results.ts";
 import { startupBlock } from "./startup/tables.ts";
@@ -37,6 +38,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   auctions: auctionsBlock,
   startup: startupBlock,
   fencing: fencingBlock,
+  names: namesBlock,
   volumes: volumesBlock,
   failover: failoverTable,
   restart: restartTable,

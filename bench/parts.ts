@@ -10,6 +10,7 @@ import { measureGrowth } from "./growth.ts";
 import { measureGuards } from "./guards.ts";
 import { measureLists } from "./lists.ts";
 import { measureMemory } from "./memory.ts";
+import { measureNames } from "./names/measure.ts";
 import { measureCommits, measureReads } from "./points.ts";
 import { measureReplay } from "./replay.ts";
 import { measureRestart } from "./restart.ts";
@@ -96,6 +97,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 2,
     scene: null,
     measure: measureFencing,
+  }),
+  part({
+    name: "names",
+    about: "DNS answers a second and p99 beside dnsmasq; a death until the new answer (needs dnsmasq, dnsperf and dig)",
+    minutes: 1.7,
+    quickMinutes: 0.5,
+    scene: null,
+    measure: measureNames,
   }),
   part({
     name: "volumes",

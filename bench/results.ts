@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { AgentsData } from "./agents/figures.ts";
 import type { AuctionsData } from "./auctions/figures.ts";
 import type { FencingData } from "./fencing/figures.ts";
+import type { NamesData } from "./names/figures.ts";
 import type { StartupData } from "./startup/figures.ts";
 import type { LoadResult } from "./load.ts";
 import type { Costs } from "./process-costs.ts";
@@ -229,6 +230,7 @@ export interface Results {
   readonly auctions: AuctionsData;
   readonly startup: StartupData;
   readonly fencing: FencingData;
+  readonly names: NamesData;
   readonly volumes: VolumesData;
   readonly failover: FailoverData;
   readonly restart: RestartData;

@@ -18,6 +18,7 @@ import { nodeCommands } from "./node/commands.ts";
 import { operatorCommands } from "./operator/commands.ts";
 import { rebalanceCommand } from "./rebalance/commands.ts";
 import { secretCommands } from "./secret/commands.ts";
+import { serviceCommands } from "./service/commands.ts";
 import { settingCommands } from "./settings/commands.ts";
 import type { CommandSpec, Group } from "./shell/command.ts";
 import { tableAndJson } from "./shell/flags.ts";
@@ -42,6 +43,8 @@ export const groups: readonly Group[] = [
   { path: ["secret"], summary: "Passwords and keys for workloads, encrypted in the cluster" },
   { path: ["secret", "store"], summary: "Vault and the cloud's store, as sources of secrets" },
   { path: ["fence"], summary: "Prove that a dead node's work has ended" },
+  { path: ["service"], summary: "How workloads are found: DNS names and addresses" },
+  { path: ["service", "feed"], summary: "Copies of the services in a DNS zone or in Consul" },
   { path: ["chassis"], summary: "Blade enclosures: power and VLANs by slot" },
   { path: ["chassis", "vlan"], summary: "The VLANs that slots carry" },
   { path: ["agent"], summary: "Make more boxes nodes of a cluster" },
@@ -119,6 +122,7 @@ export const commands: readonly CommandSpec[] = [
   ...nodeCommands,
   ...secretCommands,
   ...fenceCommands,
+  ...serviceCommands,
   ...chassisCommands,
   ...tokenCommands,
   ...agentCommands,

@@ -2,6 +2,7 @@
 import { artifacts, tagsFor } from "../artifact/state.ts";
 import { AuctionClosed } from "../auction/events.ts";
 import { auctions } from "../auction/state.ts";
+import { theCluster } from "../cluster/state.ts";
 import { reject, type Command, type Decide, type Decision, type Rejection } from "../kernel/command.ts";
 import type { DomainEvent, Identity } from "../kernel/event.ts";
 import { tenantOf } from "../kernel/tenancy.ts";
@@ -14,6 +15,7 @@ import { noTenant, tenants } from "../tenant/state.ts";
 import { backupPolicyRefusal } from "../volume-job/policy-refusal.ts";
 import { volumes } from "../volume/state.ts";
 import { artifactsOf } from "../workload-spec/artifacts.ts";
+import { hasNameSettings } from "../workload-spec/needs.ts";
 import { specFaults } from "../workload-spec/rules.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
 import * as commands from "../workload/commands.ts";
@@ -136,6 +138,12 @@ function refusalOf(world: World, actor: Identity, id: string, spec: WorkloadSpec
   if (unfit !== null) return unfit;
   if (row === undefined && world.count(workloads) >= workloadsMax)
     return reject("too_large", `a cluster has at most ${workloadsMax} workloads`, "purge some first");
+  if (hasNameSettings(spec.template) && (theCluster(world)?.row.featureLevel ?? 1) < 4)
+    return reject(
+      "feature_level",
+      "uses and dns need feature level 4, and this cluster is below it",
+      "see: aether cluster upgrade --help",
+    );
   if (spec.tenant !== undefined && world.get(tenants, spec.tenant) === undefined) return noTenant(spec.tenant);
   const missing = artifactsOf(spec.template).find(({ digest }) => tagsFor(actor, world.get(artifacts, digest)?.row).length === 0);
   if (missing !== undefined && !beforeUpload)

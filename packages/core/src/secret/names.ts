@@ -18,6 +18,7 @@ export const ownerOf = (path: string): string | undefined => /^tenants\/([^/]+)\
 export const purposes = {
   switch: { receiver: "a switch", folders: ["bmc/", "pdu/", "chassis/"] },
   zone: { receiver: "a zone feed", folders: ["dns/"] },
+  consul: { receiver: "a Consul feed", folders: ["consul/"] },
   alert: { receiver: "an alert receiver", folders: ["alerts/"] },
   vault: { receiver: "Vault", folders: ["vault/"] },
 } as const;

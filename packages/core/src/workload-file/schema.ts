@@ -13,6 +13,7 @@ import {
   VolumeLocation,
   VolumeSource,
   WorkloadType,
+  Name,
 } from "../workload-spec/spec.ts";
 import * as is from "./values.ts";
 
@@ -69,6 +70,13 @@ export const runKeys = {
   time_zone: key(is.textOf(64), '"Europe/Berlin"', "UTC", "The schedule's time zone, by its IANA name."),
   singleton: key(is.truth, "true", "`false`", "Never placed twice. Its agent stops it when it is cut off."),
   stay: key(is.truth, "true", "`false`", "Never moves, and runs without members: see [edge sites](edge-sites.md)."),
+  uses: key(
+    is.names(Name, 32),
+    '["db"]',
+    "none",
+    "Services whose addresses it gets as [variables](names.md#addresses-in-the-environment).",
+  ),
+  dns: key(is.truth, "false", "`true`", "Whether it gets [the cluster's resolver](names.md) in place of the node's."),
   environment: withSecrets(key(is.variables, '{ LOG_LEVEL = "info" }', "none", "Environment variables.")),
   on_secret_change: key(
     is.oneOf(SecretReaction),

@@ -98,6 +98,8 @@ function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Templat
     stop: { signal: stop.signal ?? "SIGTERM", graceMs: stop.grace ?? (singleton && !stay ? 8_000 : usual.stopMs) },
     singleton,
     ...(stay && { stay }),
+    ...((file.uses ?? []).length > 0 && { uses: [...new Set(file.uses)] }),
+    ...(file.dns === false && { dns: false }),
     ...(file.user !== undefined && { user: file.user }),
     ...((kind === "vm" || machineKeyIn(file) !== undefined) && { vm: machineOf(file, pinned) }),
   };

@@ -14,12 +14,16 @@ export function needsOf(template: Template, tenant: string | undefined): readonl
       ...volumes.map((volume) => `driver:${storageKey(volume)}`),
       ...volumes.flatMap(({ owner }) => (owner === undefined ? [] : `user:${owner}`)),
       ...(hasLevel4Volumes(template) ? ["volume-settings"] : []),
+      ...(hasNameSettings(template) ? ["names"] : []),
       ...mounts.map(({ source }) => `folder:${source}`),
       ...(kind === "vm" && mounts.length > 0 ? ["virtiofs"] : []),
       ...secretsOf(template).map((path) => `secret:${tenant === undefined ? "" : `tenants/${tenant}/`}${path}`),
     ]),
   ];
 }
+
+/** They take feature level 4. */
+export const hasNameSettings = ({ uses, dns }: Template): boolean => uses !== undefined || dns !== undefined;
 
 export const portKey = (port: number, protocol: string): string => `${port}/${protocol === "udp" ? "udp" : "tcp"}`;
 

@@ -134,6 +134,10 @@ export const Template = Schema.Struct({
   /** An instance never moves, and needs no lease. */
   stay: optional(Schema.Literal(true)),
   vm: optional(Machine),
+  /** Services whose addresses stand in the environment. Feature level 4. */
+  uses: optional(listOf(Name, 32)),
+  /** It keeps the node's own resolvers. Feature level 4. */
+  dns: optional(Schema.Literal(false)),
 });
 export type Template = typeof Template.Type;
 

@@ -1,4 +1,5 @@
 /** What the program around an agent hands to it, and how the agent's process fails. */
+import type { HostPort } from "@aether/core/kernel/address";
 import { quoted } from "@aether/core/text/shell-quote";
 import type { AgentPorts } from "./ports.ts";
 
@@ -6,6 +7,8 @@ export interface AgentHost {
   readonly version: string;
   /** The IP address at which workloads answer, if a person has named one. */
   readonly workloadHost?: string | undefined;
+  /** AETHER_DNS_UPSTREAM, if it is set. */
+  readonly upstreams?: readonly HostPort[] | undefined;
   /** "off", "auto", or the path of a device. */
   readonly watchdog?: string;
   readonly log: AgentPorts["log"];

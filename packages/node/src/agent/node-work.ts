@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Telemetry } from "@aether/core/agent/telemetry";
 import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/bid/protocol";
 import { answerOf } from "@aether/core/bid/score";
+import type { HostPort } from "@aether/core/kernel/address";
 import type { CopyOrder, VolumeOrder } from "@aether/core/volume/order";
 import { artifactsOf } from "@aether/core/workload-spec/artifacts";
 import type { ArtifactCache } from "./artifact-cache.ts";
@@ -12,6 +13,7 @@ import { Needs, probeNeed } from "./bid/needs.ts";
 import { conditionOf, reservedIn } from "./bid/offer.ts";
 import { Deadman } from "./deadman/deadman.ts";
 import type { AgentFolder } from "./folder.ts";
+import { NodeNames } from "./names/node-names.ts";
 import type { AgentPorts, Orders, Work } from "./ports.ts";
 import type { Replicator } from "./replication/replicator.ts";
 import { checkHealth } from "./resources/health-check.ts";
@@ -45,6 +47,8 @@ export interface NodeWorkOptions extends Pick<AgentPorts, "boot" | "clock" | "lo
   readonly sensors: () => Pick<Telemetry, "temperatures" | "wear">;
   /** "auto", or the path of a device. Default: "off". */
   readonly watchdog?: string | undefined;
+  /** Where other names than the cluster's are resolved. Default: by the node's resolv.conf. */
+  readonly upstreams?: readonly HostPort[] | undefined;
   readonly onChange: () => void;
 }
 
@@ -65,6 +69,7 @@ export class NodeWork implements Work {
   readonly #deadman: Deadman;
   readonly #supervisor: Supervisor;
   readonly #jobs: LazyJobs;
+  readonly #names: NodeNames;
   #view = emptyView;
   #volumes: ReadonlyMap<string, VolumeOrder> = new Map();
   #lostPromotions = {};
@@ -81,6 +86,8 @@ export class NodeWork implements Work {
     await work.#deadman.open(stored.leaseUntil);
     for (const { id, ports } of work.#supervisor.tasks)
       for (const port of Object.values(ports)) await work.#resources.ports.claim(id, port);
+    await work.#names.resume();
+    void work.#repeat(everyMs.use, 1, () => work.#names.check());
     const measure = (): Promise<void> => work.#meter.measure(work.#supervisor.tasks, work.#view);
     await sleep(firstSampleMs).then(measure);
     void work.#repeat(everyMs.use, 1, measure);
@@ -95,8 +102,10 @@ export class NodeWork implements Work {
     this.#runtimes = runtimes;
     this.#needs = new Needs(o.clock, (need) => probeNeed(need, runtimes, readSecret, this.#supervisor.tasks));
     this.#meter = new Meter(o.folder.path, runtimes.launcher);
+    this.#names = new NodeNames({ ...o, launcher: runtimes.launcher, supervisor: () => this.#supervisor });
     this.#resources = new Resources({
       ...o,
+      names: this.#names,
       store,
       runtimes,
       secrets: new TaskSecrets(o),
@@ -132,6 +141,7 @@ export class NodeWork implements Work {
       checkHealth: (task, signal) => checkHealth(task, (command) => this.exec(task.id, { command }), signal),
       onChange: () => {
         this.#jobs.tasksChanged();
+        this.#names.directory.forget();
         clearImmediate(this.#change);
         this.#change = setImmediate(o.onChange);
       },
@@ -141,6 +151,7 @@ export class NodeWork implements Work {
 
   obey(orders: Orders): void {
     this.#view = orders.view;
+    this.#names.directory.follow(orders.view);
     const leaseCounts = this.#deadman.renew(orders.leaseUntil, ownView(orders.view, this.#o.node)?.watchdog);
     this.#supervisor.obey(leaseCounts ? orders : { ...orders, leaseUntil: 0 });
     this.#replicate(orders);
@@ -196,7 +207,7 @@ export class NodeWork implements Work {
       Promise.all([this.#supervisor.close(), this.#replicator?.close(), this.#jobs.close()]),
       sleep(closeMs, undefined, { ref: false }),
     ]);
-    await this.#deadman.close();
+    await Promise.all([this.#deadman.close(), this.#names.close()]);
     for (const { id } of this.#supervisor.tasks) this.#resources.ports.release(id);
   }
 

@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { agentLevel } from "@aether/core/agent-protocol/endpoint";
 import { bidTopic, type Announcement } from "@aether/core/bid/protocol";
+import { probeTopic, type Probe } from "@aether/core/service/probe";
 import { Agent } from "./agent.ts";
 import { ArtifactCache } from "./artifact-cache.ts";
 import { bootClock } from "./boot-clock.ts";
@@ -15,6 +16,7 @@ import type { JoinSettings } from "./join-settings.ts";
 import type { JoinRefusal } from "./join.ts";
 import { isSignedBy } from "./keys.ts";
 import { answerLog } from "./log-topic.ts";
+import { answerProbe } from "./names/probe.ts";
 import { NodeWork } from "./node-work.ts";
 import type { AgentIdentity, AgentPorts, Ending, View } from "./ports.ts";
 import { addressTowards } from "./resources/addresses.ts";
@@ -119,6 +121,7 @@ export class AgentProcess {
       topics: new Map<string, (body: unknown, withinMs: number) => unknown>([
         ["log", (body) => answerLog(readLog, body)],
         ["stream", (body) => streams.answer(body, (path) => dialStream(dial, agent.session.member ?? "", agent.access, path))],
+        [probeTopic, (body) => answerProbe(body as Probe)],
         [bidTopic, (body, withinMs) => work.bid(body as Announcement, withinMs)],
       ]),
       onEnd: ended.resolve,
@@ -142,13 +145,14 @@ export class AgentProcess {
 
   /** `agent` is first called after the first orders. */
   #openWork(node: string, key: string, boot: string, agent: () => Agent): Promise<NodeWork> {
-    const { log, workloadHost, watchdog } = this.#host;
+    const { log, workloadHost, watchdog, upstreams } = this.#host;
     return NodeWork.open({
       node,
       key,
       boot,
       log,
       watchdog,
+      upstreams,
       clock: this.#clock,
       folder: this.#folder,
       artifacts: new ArtifactCache(this.#folder.path, () => ({ key, ...agent().access })),

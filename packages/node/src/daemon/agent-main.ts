@@ -8,6 +8,7 @@ import { decodeText } from "@aether/core/text/decode-text";
 import { systemFolder, type AgentFolder } from "../agent/folder.ts";
 import { AgentFault } from "../agent/host.ts";
 import { checkedAddresses, checkedName, checkedToken, type JoinSettings } from "../agent/join-settings.ts";
+import { parseUpstreams } from "../agent/names/resolv-conf.ts";
 import { AgentProcess } from "../agent/process.ts";
 import { endWork } from "../agent/resources/end-work.ts";
 import { agentFolder } from "../configuration/agent-folder.ts";
@@ -37,6 +38,8 @@ Environment:
   AETHER_WORKLOAD_USER
                       the user of processes that name none; default: the
                       agent's own. Aether's systemd units set it to nobody
+  AETHER_DNS_UPSTREAM where workloads' other names are resolved: up to three of
+                      IP[:PORT] with commas, or none; default: /etc/resolv.conf
   AETHER_WATCHDOG     the watchdog that is armed while singletons run: a device,
                       auto or off; default: off. Aether's systemd units set auto
 
@@ -77,8 +80,16 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv): Promise<Ex
   const watchdog = given(env["AETHER_WATCHDOG"]) ?? "off";
   if (!/^(?:off$|auto$|\/)/.test(watchdog))
     throw new AgentFault("configuration", "AETHER_WATCHDOG names no watchdog", "use auto, off, or a path such as /dev/watchdog0");
+  const upstream = given(env["AETHER_DNS_UPSTREAM"]);
+  const upstreams = upstream === undefined ? undefined : parseUpstreams(upstream);
+  if (upstreams === null)
+    throw new AgentFault(
+      "configuration",
+      "AETHER_DNS_UPSTREAM names no resolvers",
+      "use none, or up to three as 10.0.0.2,10.0.0.3:5353",
+    );
   const agent = new AgentProcess(
-    { version, log, workloadHost, watchdog, readLog: (from, limit) => tail.read(from, limit) },
+    { version, log, workloadHost, watchdog, upstreams, readLog: (from, limit) => tail.read(from, limit) },
     folder,
     addresses,
   );

@@ -29,6 +29,7 @@ import { makeLeaderLink } from "../gateway/leader-link.ts";
 import type { StreamDeps } from "../gateway/stream-session.ts";
 import { endpointController } from "../names/endpoint-controller.ts";
 import { LoginService } from "../login/service.ts";
+import { feedController } from "../names/feed-controller.ts";
 import { AgentService } from "../sessions/service.ts";
 import { relayCopy } from "../replication/relay.ts";
 import { StreamService } from "../streams/service.ts";
@@ -298,7 +299,7 @@ function controllersOf(
   const { cluster, node } = d.configuration;
   return startControllers({
     ...ports,
-    names: [endpointController({ ...ports, timers: systemClock, log: d.log })],
+    names: [endpointController({ ...ports, timers: systemClock, log: d.log }), feedController({ ...ports, timers: systemClock })],
     registry,
     cluster,
     node: node.name,

@@ -37,6 +37,7 @@ const thirdOfLifeMs = (certificateDays * 86_400_000) / 3;
 const renewAgainMs = 600_000;
 const generationThing = `${generations.name}/${generationId}`;
 
+const newLevel: Refusal = { reason: "not_ready", message: "the feature level has changed", hint: "" };
 const violation = (message: string): Refusal => ({ reason: "invalid", message, hint: "" });
 
 export class Hub {
@@ -50,6 +51,9 @@ export class Hub {
   readonly #unsubscribe: () => void;
   #cancelTick: () => void;
   #tick = 0;
+  /** The cluster's row, and its feature level when the open sessions began. */
+  #clusterThing = "";
+  #level = 0;
   /** Of the views in open sessions. */
   #epoch: Epoch = { generation: 0, index: 0 };
 
@@ -129,7 +133,7 @@ export class Hub {
       link,
       certificate,
       boot: hello.boot,
-      level: Math.min(hello.level, theCluster(p.store.world)?.row.featureLevel ?? 0),
+      level: Math.min(hello.level, this.#level),
       sent: new Map(),
       renewAt: until - thirdOfLifeMs,
       holdsName: false,
@@ -188,7 +192,7 @@ export class Hub {
     if (changed === null || this.#sessions.size === 0) this.#views.broadcast.reset();
     if (this.#sessions.size > 0) {
       this.#epoch = { generation: this.#epoch.generation, index };
-      if (changed === null || changed.has(generationThing)) this.#followCluster();
+      if (changed === null || changed.has(generationThing) || changed.has(this.#clusterThing)) this.#followCluster();
       if (changed === null) {
         for (const session of this.#sessions.values()) if (this.#followRow(session)) this.#views.sendWhole(session, this.#epoch);
       } else {
@@ -202,11 +206,14 @@ export class Hub {
     this.#relay.viewed(index);
   }
 
-  /** Sessions end with their generation. Returns whether there is one. */
+  /** Sessions end with their generation, and with the feature level at which their views are rendered. Returns whether there is one. */
   #followCluster(): boolean {
     const { world, applied } = this.#p.store;
     const generation = currentGeneration(world)?.generation ?? 0;
     if (generation !== this.#epoch.generation) for (const { link } of this.#sessions.values()) refuse(link, noGeneration);
+    const cluster = theCluster(world);
+    if (cluster?.row.featureLevel !== this.#level) for (const { link } of this.#sessions.values()) refuse(link, newLevel);
+    [this.#clusterThing, this.#level] = [`cluster/${cluster?.id}`, cluster?.row.featureLevel ?? 0];
     this.#epoch = { generation, index: applied };
     return generation > 0;
   }

@@ -1,7 +1,6 @@
+import { variable } from "@aether/core/service/variables";
 import { volumePathOf } from "../runtime/account.ts";
 import type { Inputs, Task } from "../runtime/runtime.ts";
-
-const variable = (name: string): string => name.toUpperCase().replaceAll("-", "_");
 
 /** What an instance is told of itself. Ports and paths are those that it sees. */
 export function ownVariables(task: Task, node: string): Inputs["environment"] {
@@ -17,6 +16,8 @@ export function ownVariables(task: Task, node: string): Inputs["environment"] {
     AETHER_EPOCH: `${task.generation}.${task.index}`,
     AETHER_NODE: node,
     AETHER_HOST: host,
+    ...(task.resolver && template.kind !== "vm" && { AETHER_DNS: task.resolver.address }),
+    ...task.serviceVariables,
     ...(dueAt === null ? {} : { AETHER_DUE_AT: new Date(dueAt).toISOString() }),
     ...(ports[0] && { PORT: ports[0][1] }),
     ...Object.fromEntries([...ports, ...volumes]),

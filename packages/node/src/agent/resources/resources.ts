@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Assignment } from "@aether/core/placement/assignment";
 import type { Storage } from "@aether/core/workload-spec/storage";
 import { artifactsOf } from "@aether/core/workload-spec/artifacts";
+import type { NodeNames } from "../names/node-names.ts";
 import { accountOf } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
 import type { Inputs, Task } from "../runtime/runtime.ts";
@@ -19,6 +20,7 @@ import { attachVolumes, deleteVolume, type VolumeSources } from "./volumes.ts";
 interface Sources extends VolumeSources {
   readonly node: string;
   readonly store: TaskStore;
+  readonly names: Pick<NodeNames, "attach" | "awaitedBy" | "release">;
   readonly runtimes: Runtimes;
   readonly secrets: TaskSecrets;
   readonly fetchArtifact: (digest: string, signal: AbortSignal) => Promise<string>;
@@ -48,10 +50,12 @@ export class Resources {
     return { ...assignment, ...this.#s.store.placeOf(id), host, ports, artifacts, volumes, ...(account && { account }) };
   }
 
+  awaitedService = (task: Task): string | undefined => this.#s.names.awaitedBy(task);
+
   async renew(task: Task): Promise<Task> {
     const host = await this.#s.address().catch(() => task.host);
     return {
-      ...task,
+      ...(await this.#s.names.attach(task)),
       host,
       ports: await this.ports.assign(task.id, task.template, task.ports),
       volumes: await attachVolumes(this.#s, task),
@@ -104,6 +108,7 @@ export class Resources {
 
   async release(id: string): Promise<void> {
     this.ports.release(id);
+    this.#s.names.release(id);
     this.#environments.delete(id);
     this.#s.secrets.forget(id);
     await this.#s.runtimes.launcher.remove(this.#s.store.placeOf(id));

@@ -5,6 +5,7 @@ import { quoted } from "@aether/core/text/shell-quote";
 import { textIn } from "../telemetry/reading.ts";
 import { runPath } from "./launcher.ts";
 import { withReadOnlyVolumes } from "./read-only.ts";
+import { mountLines, withResolver } from "./resolver-mounts.ts";
 import type { Account, Task } from "./runtime.ts";
 import { systemPath, type Program } from "./shim.ts";
 import { obstacleOf, runTool, ToolError } from "./tool.ts";
@@ -47,7 +48,7 @@ export async function handOver(task: Task, { uid, gid }: Account, runFolder: str
 /** The variables travel under other names, so that PATH or LD_PRELOAD cannot steer what still runs as root. */
 export function asAccount(task: Task, program: Program): Program {
   const { account, template } = task;
-  if (account === undefined) return withReadOnlyVolumes(task, program);
+  if (account === undefined) return withReadOnlyVolumes(task, { ...program, command: withResolver(task, program.command) });
   const variables = Object.entries(program.environment);
   const hasLowPort = template.ports.some(({ host }) => host !== undefined && host < 1_024);
   const capabilities = hasLowPort ? ["--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service"] : [];
@@ -55,6 +56,7 @@ export function asAccount(task: Task, program: Program): Program {
     ...mountsOf(task).map(
       ({ folder, mountPoint, readOnly }) => `mount -n --bind ${readOnly ? "-o ro " : ""}${quoted(folder)} ${quoted(mountPoint)}`,
     ),
+    ...mountLines(task.resolver?.files),
     // Only the owner of a pipe or terminal can open it again, as /dev/stdout.
     `if [ -p /proc/self/fd/1 ] || [ -t 1 ]; then chown +${account.uid} /proc/self/fd/1; fi`,
     `exec setpriv ${[...switchOptions(account), ...capabilities].join(" ")} "$@"`,

@@ -19,6 +19,7 @@ const stories: Record<Story, string> = {
   registry: "an image is pulled by its digest, and again after somebody has removed it",
   refusals: "a file that is no image is named, and so is a program that a Docker archive lacks",
   vlans: "tenants reach their own VLAN only, also after a neighbour is removed",
+  names: "a container resolves only its tenant's names, also after a restart of the agent; a process gets its resolv.conf back",
   lvm: "LVM volumes are limited, grow, come back and start blank",
   zfs: "ZFS datasets are limited, grow and come back",
 };

@@ -18,6 +18,19 @@ export interface Task extends Assignment {
   readonly volumes: Readonly<Record<string, AttachedDisk>>;
   /** Of a process that does not run as the agent's user. */
   readonly account?: Account;
+  /** Of its latest start. Absent: it has the node's own resolvers. */
+  readonly resolver?: TaskResolver;
+  /** Of the services that it uses, at its latest start. */
+  readonly serviceVariables?: Readonly<Record<string, string>>;
+}
+
+export interface TaskResolver {
+  /** "IP:PORT". */
+  readonly address: string;
+  /** For its resolv.conf. Empty when the port is not 53. */
+  readonly nameservers: readonly string[];
+  /** For each file in /etc, the file to mount over it. */
+  readonly files: Readonly<Record<string, string>>;
 }
 
 export interface Account {

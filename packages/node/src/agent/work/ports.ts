@@ -55,6 +55,8 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
   readonly resources: {
     /** Folder, artifacts, volumes, address and ports. */
     acquire(id: string, assignment: Assignment, signal: AbortSignal): Promise<Task>;
+    /** A service that the task uses, while its start should wait for a healthy instance of that. */
+    awaitedService?(task: Task): string | undefined;
     /** Before each start: the address may have changed, a port may be taken, and a boot unmounts volumes. */
     renew(task: Task): Promise<Task>;
     /** Reads secrets, and writes the template's files. */

@@ -115,6 +115,11 @@ export class TaskRunner {
     if (run !== task.run) return this.#save({ task: { ...task, run, dueAt }, restartsInRow: 0, startAt: 0 }, { run });
     if (this.#awaitsLease(task)) return this.#tell({ message: "it waits for the node's lease" });
     if (boot === this.#p.boot && startAt > this.#p.clock.now()) return this.#wakeAfter(startAt - this.#p.clock.now());
+    const service = this.#p.resources.awaitedService?.(task);
+    if (service !== undefined) {
+      this.#tell({ message: `it waits for a healthy instance of ${service}` });
+      return this.#wakeAfter(1_000);
+    }
     const start = () => this.#node.starts.run(() => this.#start(task));
     return this.#p.secrets === undefined ? start() : this.#secrets.has(task, "any").then((has) => (has ? start() : undefined));
   }

@@ -16,6 +16,7 @@ export const openWork = (dataDir: string, watchdog?: string): Promise<NodeWork> 
     boot: bootId(),
     clock,
     watchdog,
+    upstreams: [],
     log: { info: () => undefined, warn: () => undefined },
     folder: agentFolder(dataDir),
     artifacts: { fetch: () => Promise.resolve(join(dataDir, "cached")), keepOnly: () => undefined },

@@ -4,6 +4,22 @@ import { tolerate } from "../tool.ts";
 import { tenantBridge } from "../vlan.ts";
 import { podman } from "./podman.ts";
 
+const natName = (tenant: string | null): string => (tenant === null ? "aether" : `aether.${tenant}`);
+const natOptions = ["--opt=isolate=true", "--disable-dns"];
+const create = (name: string, options: readonly string[]) =>
+  podman("network", "create", ...options, name).catch(tolerate(/already exists/));
+
+const knownSubnets = new Map<string | null, readonly string[]>();
+
+/** From which the tenant's containers reach the node, such as "10.89.0.0/24". Needs root. */
+export async function subnetsOf(tenant: string | null): Promise<readonly string[]> {
+  const inspect = () => podman("network", "inspect", "--format={{range .Subnets}}{{.Subnet}} {{end}}", natName(tenant));
+  const subnets =
+    knownSubnets.get(tenant) ?? (await inspect().catch(() => create(natName(tenant), natOptions).then(inspect))).split(" ");
+  knownSubnets.set(tenant, subnets);
+  return subnets;
+}
+
 export class Networks {
   readonly #made = new Set<string>();
 
@@ -12,7 +28,7 @@ export class Networks {
     const bridge = await tenantBridge(vlan);
     // Without root each container has a network stack of its own in user space.
     if (process.getuid?.() !== 0) return [];
-    const nat = await this.#make(tenant === null ? "aether" : `aether.${tenant}`, "--opt=isolate=true", "--disable-dns");
+    const nat = await this.#make(natName(tenant), ...natOptions);
     if (bridge === null) return [`--network=${nat}`];
     const tagged = await this.#make(`aether-vlan${vlan}`, "--driver=macvlan", `--opt=parent=${bridge}`, "--ipam-driver=none");
     // Like a machine, the container sets its own address in the VLAN.
@@ -26,10 +42,11 @@ export class Networks {
   /** After a failed start: somebody may have pruned them. */
   forget(): void {
     this.#made.clear();
+    knownSubnets.clear();
   }
 
   async #make(name: string, ...options: readonly string[]): Promise<string> {
-    if (!this.#made.has(name)) await podman("network", "create", ...options, name).catch(tolerate(/already exists/));
+    if (!this.#made.has(name)) await create(name, options);
     this.#made.add(name);
     return name;
   }

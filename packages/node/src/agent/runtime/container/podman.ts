@@ -42,6 +42,7 @@ export function taskOptions(task: Task, { files }: Inputs): readonly string[] {
     `--hostname=${task.workload}-${task.slot}`,
     ...(command.length === 0 ? [] : [`--entrypoint=${JSON.stringify(command)}`]),
     ...(user === undefined ? [] : [`--user=${user}`]),
+    ...(task.resolver?.nameservers ?? []).map((server) => `--dns=${server}`),
     ...ports.map(({ name, to, protocol }) => {
       const port = task.ports[name];
       return `--publish=${host}:${port}:${to ?? port}/${protocol === "udp" ? "udp" : "tcp"}`;

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { textIn } from "../../telemetry/reading.ts";
 import type { Launcher } from "../launcher.ts";
+import { withResolver } from "../resolver-mounts.ts";
 import type { Task } from "../runtime.ts";
 import { obstacleOf, runTool } from "../tool.ts";
 import { Channel } from "./channel.ts";
@@ -43,7 +44,8 @@ export class Qemu implements Engine {
         ...(hasKvm ? [] : ["echo aether: this node has no working KVM, so the machine is emulated"]),
         ...virtiofsCommands(task),
       ],
-      command: qemuCommand(task, { hasKvm, cpuKilohertz, tap, isIsolated }),
+      // The user network passes the guest's queries to the first nameserver in resolv.conf.
+      command: withResolver(task, qemuCommand(task, { hasKvm, cpuKilohertz, tap, isIsolated })),
       guest: { atBoot: [], powerOff: "poweroff" },
     };
   }

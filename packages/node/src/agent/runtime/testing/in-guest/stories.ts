@@ -1,10 +1,11 @@
 /** `node stories.mjs NAME` in the test guest. guest.process.test.ts says what each story shows. */
 import * as containers from "./containers.ts";
 import { lvm, zfs } from "./disks.ts";
+import { names } from "./names.ts";
 import { processLimits } from "./process-limits.ts";
 import { vlans } from "./vlans.ts";
 
-const stories = { ...containers, lvm, zfs, processLimits, vlans };
+const stories = { ...containers, lvm, zfs, names, processLimits, vlans };
 export type Story = keyof typeof stories;
 
 // The launcher does not keep a process alive.
