@@ -3,13 +3,13 @@ import { apiPaths } from "@aether/core/api/client-paths";
 import { SecretPath } from "@aether/core/secret/events";
 import type { SecretListed, SecretShown } from "@aether/core/secret/routes";
 import type { Invocation, Run } from "../shell/command.ts";
-import { counted } from "../shell/counted.ts";
 import { exit } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";
 import { printResult } from "../shell/result.ts";
 import { renderTable, type Column } from "../shell/table.ts";
 import { checked } from "../tenancy/change.ts";
 import { withSecrets } from "./connection.ts";
+import { unreadableWarning } from "./unreadable.ts";
 
 const columns: readonly Column<SecretListed>[] = [
   { title: "NAME", cell: ({ name }) => name },
@@ -37,8 +37,7 @@ export const list: Run = (call, shell) =>
     const answer = await api.call<{ readonly secrets: readonly SecretListed[] }>("GET", apiPaths.secrets.list + query);
     const table = renderTable(columns, answer.secrets, call.output === "wide", shell.columns).trimEnd();
     printResult(call, shell, answer, answer.secrets.length === 0 ? "there is no secret; see: aether secret set --help" : table);
-    const unreadable = answer.secrets.filter(({ state }) => state === "unreadable").length;
-    if (unreadable > 0) shell.err(`warning: ${unreadableText(unreadable)}\n`);
+    shell.err(unreadableWarning(answer.secrets));
     return exit.done;
   });
 
@@ -48,6 +47,3 @@ export const history: Run = (call, shell) =>
     printResult(call, shell, secret, renderTable(historyColumns, secret.history, false, shell.columns).trimEnd());
     return exit.done;
   });
-
-export const unreadableText = (count: number): string =>
-  `another cluster secret has sealed ${counted(count, "secret")}; give that one to aether secret reseal, or set each value again`;

@@ -107,7 +107,7 @@ export class MemberSecrets {
     // During a rotation another member may have the key, and `secret reseal` brings it back.
     if (key === undefined)
       throw new SecretFault(
-        `secret ${path} is sealed under another cluster secret; set it again, or: aether secret reseal`,
+        `secret ${path} is sealed under another cluster secret; set it again, or: aether secret reseal @FILE`,
         true,
       );
     const value = unseal(key, path, sealed);

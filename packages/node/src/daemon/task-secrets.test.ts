@@ -1,0 +1,86 @@
+/** How fetched values reach a task, and what the node keeps of them. */
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import type { FetchedSecret } from "@aether/core/secret/names";
+import { rewriteFile } from "../agent/resources/rewrite-file.ts";
+import { fetchSecretText, fileWithSecrets, withSecrets } from "../agent/resources/secrets.ts";
+import { TaskSecrets } from "../agent/resources/task-secrets.ts";
+import { runPath } from "../agent/runtime/launcher.ts";
+import { dataDirOf, taskOf } from "../agent/runtime/testing/task.ts";
+import { agentFolder } from "../configuration/agent-folder.ts";
+
+const text = "${secrets:cert} ${secrets:key}";
+const away = { fault: "no member", isOutage: true };
+
+function box(template: Parameters<typeof taskOf>[0] = {}) {
+  const task = taskOf({ environment: { A: text }, ...template }, { tenant: "shop" });
+  const reboot = (): void => rmSync(runPath(task), { recursive: true, force: true });
+  onTestFinished(() => (reboot(), rmSync(dataDirOf(task), { recursive: true })));
+  /** Each start is that of a new agent process. */
+  async function start(cert: string | FetchedSecret, key = cert): Promise<string> {
+    const answerOf = (reference: string) => {
+      const answer = { "tenants/shop/cert": cert, "tenants/shop/key": key }[reference]!;
+      return typeof answer === "string" ? { value: btoa(answer) } : answer;
+    };
+    const log = { info: () => undefined, warn: () => undefined };
+    const secrets = new TaskSecrets({
+      folder: agentFolder(dataDirOf(task)),
+      key: "key",
+      log,
+      fetchSecrets: async (all) => all.map(answerOf),
+    });
+    if ((await secrets.fetch(task))?.hasCopy === false) return "waits";
+    return withSecrets(text, task.tenant, (await secrets.of(task)).read);
+  }
+  return { task, start, reboot };
+}
+
+it("the copy outlasts the agent but not the boot, and never mixes old and new", async () => {
+  const { task, start, reboot } = box();
+  expect([await start(away), await start("c1", "k1"), await start("c2", away)]).toEqual(["waits", "c1 k1", "c1 k1"]);
+  expect(readdirSync(task.folder)).toEqual([]);
+  reboot();
+  expect(await start(away)).toBe("waits");
+});
+
+it("a removed secret fails the next start, unless the task stays; then the copy outlasts the boot too", async () => {
+  const [plain, staying, gone] = [box(), box({ stay: true }), { fault: "there is no secret", isOutage: false }];
+  for (const { start } of [plain, staying]) await start("c1", "k1");
+  await expect(plain.start("c1", gone)).rejects.toThrow("there is no secret");
+  expect(await plain.start(away)).toBe("waits");
+  staying.reboot();
+  expect([await staying.start(away), await staying.start("c1", gone)]).toEqual(["c1 k1", "c1 k1"]);
+});
+
+it("the node's file comes first", async () => {
+  const { task, start } = box();
+  mkdirSync(join(dataDirOf(task), "secrets/tenants/shop"), { recursive: true });
+  writeFileSync(join(dataDirOf(task), "secrets/tenants/shop/key"), "local\n");
+  expect(await start("c1", away)).toBe("c1 local");
+  const read = (path: string) => fetchSecretText(dataDirOf(task), async () => [{ value: btoa("fetched\n") }], path);
+  expect([await read("tenants/shop/key"), await read("tenants/shop/cert")]).toEqual(["local", "fetched"]);
+});
+
+it("a text gets the value without its last line break; a file of just the reference gets every byte", () => {
+  const fill = (content: string, value: Buffer) => fileWithSecrets(content, null, () => value);
+  for (const encoding of ["utf8", "utf16le"] as const)
+    expect(fill("a=${secrets:x};$${secrets:x}", Buffer.from("\uFEFF$& ${ö}\r\n", encoding)).toString()).toBe(
+      "a=$& ${ö};${secrets:x}",
+    );
+  const binary = Buffer.from([0x30, 0x82, 0, 0xff, 0x0a]);
+  expect(fill("${secrets:x}", binary)).toEqual(binary);
+  expect(() => fill("a=${secrets:x}", binary)).toThrow("secret x is no text");
+});
+
+it.for([true, false])("a rewritten file keeps its mode, and its inode if it is bound (%s)", async (isBound) => {
+  const file = join(box().task.folder, "file");
+  writeFileSync(file, "a longer one", { mode: 0o440 });
+  const before = statSync(file);
+  await rewriteFile(file, Buffer.from("short"), isBound);
+  expect([readFileSync(file, "utf8"), statSync(file).mode, statSync(file).ino === before.ino]).toEqual([
+    "short",
+    before.mode,
+    isBound,
+  ]);
+});

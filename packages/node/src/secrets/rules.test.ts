@@ -1,0 +1,166 @@
+/** The rules of secrets, with the real scheduler. */
+import { describe, expect, it } from "vitest";
+import { placements } from "@aether/core/placement/state";
+import { placementView } from "@aether/core/placement/view";
+import { secretGrants } from "@aether/core/secret-grants";
+import { vaultSample } from "@aether/core/secret-store/testing/samples";
+import { reactionRefusal } from "@aether/core/secret/announce";
+import { secretBackup } from "@aether/core/secret/backup";
+import { needsIn } from "@aether/core/secret/needs";
+import { listSecrets } from "@aether/core/secret/show";
+import { secrets } from "@aether/core/secret/state";
+import { sealedSample } from "@aether/core/secret/testing/samples";
+import { atLevel } from "@aether/core/fleet/testing/modelled-cloud";
+import { memberOf, operator, readyCluster, RulesBench } from "@aether/core/testing/rules-bench";
+import { specOf } from "@aether/core/workload-spec/testing/specs";
+import { caKeys, SecretMarket } from "./testing/secret-market.ts";
+
+const tiny = { resources: { cpuMillis: 1, memoryBytes: 1024 * 1024, diskBytes: 0 } };
+const inVariable = { ...tiny, environment: { WORD: "${secrets:db#word}" } };
+const inFile = { ...tiny, files: [{ path: "key", content: "${secrets:db}", mode: 0o600 }] };
+const tenant = { vlan: null, quota: {} };
+const ids = (m: SecretMarket, type: string) => m.events(type).map(({ id }) => id.split(".")[0]);
+
+describe("bids", () => {
+  it("a workload that waits for a node's file is placed when the cluster gets the secret", async () => {
+    const m = new SecretMarket("a1");
+    m.box("a1").lacks = { "secret:db": "no file" };
+    expect((await m.run("web", {}, inVariable)).waiting).not.toBeNull();
+    await m.change("db", "one");
+    expect(m.where("web")).toEqual(["a1 running"]);
+    expect(ids(m, "WorkloadRestarted")).toEqual([]);
+  });
+
+  it("a node needs a file for what no member can give", () => {
+    const m = new SecretMarket();
+    for (const path of ["db", "bmc/x"]) m.set(path, "one");
+    m.must("SetSecretStore", "corp", { store: { prefix: "apps/", vault: vaultSample } });
+    const needs = (path: string, spec = {}) =>
+      needsIn(m.world, specOf(spec, { environment: { A: `\${secrets:${path}}` } })).at(-1);
+    expect([needs("db"), needs("apps/a/b@2#c")]).toEqual(["cluster-secrets", "cluster-secrets"]);
+    expect([needs("appsx/a"), needs("bmc/x"), needs("db", { tenant: "shop" })]).toEqual([
+      "secret:appsx/a",
+      "secret:bmc/x",
+      "secret:tenants/shop/db",
+    ]);
+  });
+});
+
+describe("a change", () => {
+  it("restarts one instance at a time, and an equal value none", async () => {
+    const m = new SecretMarket("a1");
+    await m.change("db", "one");
+    await m.run("web", { replicas: 3 }, inVariable);
+    await m.change("db", "one");
+    expect(ids(m, "PlacementRestartOrdered")).toEqual([]);
+    m.box("a1").silent = true;
+    await m.change("db", "two");
+    expect(ids(m, "PlacementRestartOrdered")).toHaveLength(1);
+    m.box("a1").silent = false;
+    await m.pass();
+    expect(ids(m, "PlacementRestartOrdered")).toHaveLength(3);
+  });
+
+  it("does to each workload what it declares", async () => {
+    const m = new SecretMarket("a1");
+    await m.change("db", "one");
+    await m.run("signalled", { onSecretChange: "SIGHUP" }, inFile);
+    await m.run("variable", { onSecretChange: "SIGHUP" }, inVariable);
+    await m.run("calm", { onSecretChange: "none" }, inFile);
+    await m.run("job", { type: "job" }, { ...inFile, restart: { ...specOf().template.restart, when: "never" } });
+    await m.run("escaped", {}, { ...tiny, environment: { A: "$${secrets:db}" } });
+    await m.run("stopped", {}, inFile);
+    await m.order("StopWorkload", "stopped");
+    await m.change("db", "two");
+    expect([ids(m, "WorkloadRestarted"), ids(m, "PlacementSecretsChanged")]).toEqual([["variable"], ["signalled"]]);
+    const { row } = m.world.by(placements, "workload", "signalled")[0]!;
+    expect(placementView.render(row, 4, m.world)).toMatchObject({ secretsChanged: { signal: "SIGHUP" } });
+    expect(placementView.needs?.(row)).toBe(4);
+  });
+
+  it("tells more instances than one entry holds, each once; and no agent of 0.3.0", async () => {
+    const m = new SecretMarket("a1", "a2", "old");
+    m.reportAgent("old");
+    const on = (...nodes: string[]) => ({ onSecretChange: "SIGHUP", constraints: { ...specOf().constraints, nodes } }) as const;
+    await m.run("a", {}, inFile);
+    await m.run("b", { ...on("a1", "a2"), replicas: 1_050 }, inFile);
+    await m.run("c", on("old"), inFile);
+    await m.change("db", "one");
+    expect([ids(m, "WorkloadRestarted"), m.events("SecretAnnounced").length]).toEqual([["a"], 2]);
+    expect(ids(m, "PlacementSecretsChanged")).toEqual(Array.from({ length: 1_050 }, () => "b"));
+  });
+
+  it("cannot be declared below feature level 4", () => {
+    const bench = new RulesBench();
+    bench.world.apply(atLevel(readyCluster(1).entries[0]!, 3));
+    expect(reactionRefusal(bench.world, specOf())).toBeNull();
+    expect(bench.outcome({ type: "DeclareWorkload", id: "web", spec: specOf({ onSecretChange: "none" }) })).toBe("feature_level");
+  });
+});
+
+it("removing a secret or a store in use takes force, and the history stays for 90 days", () => {
+  const m = readyCluster(1);
+  const must = (type: string, id: string, fields: object = {}, actor = operator): void => {
+    const done = m.try({ type, id, ...fields }, actor);
+    if ("rejected" in done) throw new Error(done.message);
+  };
+  const rowAfter = (days: number) => {
+    m.now = m.world.get(secrets, "db")!.at + days * 86_400_000;
+    must("ReconcileSecret", "db", {}, memberOf("n1"));
+    return m.world.get(secrets, "db")?.row;
+  };
+  must("SetSecret", "db", { sealed: sealedSample("A") });
+  must("SetSecretStore", "corp", { store: { prefix: "apps/", vault: vaultSample } });
+  must("DeclareWorkload", "web", { spec: specOf({}, { environment: { A: "${secrets:db}${secrets:apps/db}" } }) });
+  expect(() => must("RemoveSecret", "db", { force: false })).toThrow("secret db is in use by workload web");
+  expect(() => must("RemoveSecretStore", "corp", { force: false })).toThrow("workload web names a secret of store corp");
+  must("RemoveWorkload", "web");
+  must("RemoveSecret", "db", { force: false });
+  must("RemoveSecretStore", "corp", { force: false });
+  expect(rowAfter(89)).toMatchObject({ sealed: null, changes: [{ action: "removed" }, { action: "set" }] });
+  expect(rowAfter(90)).toBeUndefined();
+});
+
+describe("tenants", () => {
+  const by = { name: "ann@shop", role: "operator" } as const;
+  const market = (): SecretMarket => {
+    const m = new SecretMarket();
+    for (const name of ["shop", "bank"]) m.must("SetTenant", name, { tenant });
+    for (const path of ["db", "tenants/bank/db", "tenants/shop/db"]) m.set(path, "one");
+    return m;
+  };
+
+  it("their people reach only their own secrets, which go with the tenant", () => {
+    const m = market();
+    for (const path of ["db", "tenants/bank/db", "tenants/shopping/db"]) {
+      expect(m.set(path, "two", { by })).toMatchObject({ rejection: { reason: "not_found" } });
+      expect(() => m.must("RemoveSecret", path, { force: true }, by)).toThrow("there is no secret");
+    }
+    expect(m.set("tenants/shop/db", "two", { by }).ok).toBe(true);
+    const listed = (caller: typeof operator) => listSecrets({ world: m.world, caller, grants: secretGrants, keyIds: [] }, "bank");
+    expect(listed(by)).toMatchObject([{ name: "db", revision: 2 }]);
+    expect(listed(operator)).toMatchObject([{ name: "tenants/bank/db", state: "unreadable" }]);
+    m.must("RemoveTenant", "shop");
+    expect(m.world.get(secrets, "tenants/shop/db")).toBeUndefined();
+    expect(m.set("tenants/shop/db", "one")).toMatchObject({ rejection: { message: "there is no tenant shop" } });
+  });
+
+  it("one has at most 500, and a removed secret makes room", () => {
+    const m = market();
+    const set = (n: number) => m.try({ type: "SetSecret", id: `tenants/shop/${n}`, sealed: sealedSample("A") }, by).ok;
+    expect(Array.from({ length: 500 }, (_, n) => set(n)).indexOf(false)).toBe(499);
+    m.must("RemoveSecret", "tenants/shop/db", { force: false });
+    expect([set(500), set(501)]).toEqual([true, false]);
+  });
+});
+
+it("a restore brings a value back, but replaces none by one of another cluster secret", () => {
+  const m = new SecretMarket();
+  const rowAfter = (value: string, caKey: string) => (m.set("db", value, { caKey }), m.world.get(secrets, "db")!.row);
+  const [foreign, earlier, now] = [rowAfter("one", caKeys.old), rowAfter("one", caKeys.now), rowAfter("two", caKeys.now)];
+  const restore = (row: typeof now | undefined, from: typeof now) => secretBackup.restore("db", row, secretBackup.wanted(from));
+  expect(restore(now, earlier)).toMatchObject([{ type: "SecretSet", sealed: earlier.sealed }]);
+  expect(restore(now, foreign)).toContain("sealed under another cluster secret");
+  expect(restore(undefined, foreign)).toMatchObject([{ sealed: foreign.sealed }]);
+  expect(secretBackup.row(secretBackup.wanted(now), secretBackup.observed?.(now))).toEqual(now);
+});
