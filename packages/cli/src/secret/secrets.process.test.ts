@@ -52,8 +52,9 @@ function run(name: string, keys: string, ...flags: string[]): Promise<string> {
   );
   return aether(0, "run", join(operator.folder, `${name}.toml`), ...flags);
 }
-const expectNotes = (name: string, lines: readonly string[]) =>
-  expect.poll(() => textIn(join(operator.folder, name)).trim().split("\n"), patiently).toEqual(lines);
+async function expectNotes(name: string, lines: readonly string[]): Promise<void> {
+  await expect.poll(() => textIn(join(operator.folder, name)).trim().split("\n"), patiently).toEqual(lines);
+}
 const instance = async (name: string) => (await json<WorkloadShown>("workload", "show", name)).instances[0];
 const taskFolder = async (name: string) =>
   join(operator.clusterFolder, "agents/n1/data/tasks", (await instance(name))?.placement ?? "");

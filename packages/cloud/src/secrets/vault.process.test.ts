@@ -23,8 +23,12 @@ seen += [auth["renewable"], client.auth.token.renew_self()["auth"]["lease_durati
 print(json.dumps(seen + [read("apps/db"), read("apps/db", version=1), read("apps/gone"), read("apps/none"), read("other")]))
 `;
 
-describe("the fake", () => stories(() => FakeVault.start()));
-describe.skipIf(!hasVault)("HashiCorp's server", () => stories(startRealVault));
+describe("the fake", () => {
+  stories(() => FakeVault.start());
+});
+describe.skipIf(!hasVault)("HashiCorp's server", () => {
+  stories(startRealVault);
+});
 
 function stories(start: () => Promise<VaultWorld>): void {
   let vault: VaultWorld;

@@ -41,7 +41,7 @@ export const secretResolver =
     if (typeof stored === "string") return stored;
     const remedy =
       version === undefined
-        ? `write it to ${file} there, and on the other members, or use aether secret set`
+        ? `write it to ${file} there, and on the other members, or run: aether secret set ${path} -`
         : "only Vault and a cloud's store have versions";
     throw new Error(`member ${member} does not have ${text}: ${remedy}${stored === undefined ? "" : `. ${stored.message}`}`);
   };
