@@ -18,7 +18,7 @@ const answerMaxMs = 5_000;
 export function ask(
   address: string,
   tls: ClientFiles,
-  method: "GET" | "POST",
+  method: "GET" | "POST" | "PUT",
   path: string,
   body?: unknown,
   timeout = answerMaxMs,

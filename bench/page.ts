@@ -7,6 +7,7 @@ import { writeCurves } from "./curves.ts";
 import { namesBlock } from "./names/tables.ts";
 import { fencingBlock } from "./fencing/tables.ts";
 import { loadResult, type PartName, type PointsData, type Results, type Saved } from "./results.ts";
+import { secretsBlock } from "./secrets/tables.ts";
 import { startupBlock } from "./startup/tables.ts";
 import {
   backupTable,
@@ -37,6 +38,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   agents: agentsBlock,
   auctions: auctionsBlock,
   startup: startupBlock,
+  secrets: secretsBlock,
   fencing: fencingBlock,
   names: namesBlock,
   volumes: volumesBlock,

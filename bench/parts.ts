@@ -15,6 +15,7 @@ import { measureCommits, measureReads } from "./points.ts";
 import { measureReplay } from "./replay.ts";
 import { measureRestart } from "./restart.ts";
 import type { PartName, Results } from "./results.ts";
+import { measureSecrets } from "./secrets/measure.ts";
 import { measureSnapshot } from "./snapshot.ts";
 import type { Scene, Stage } from "./stage.ts";
 import { measureStartup } from "./startup/measure.ts";
@@ -89,6 +90,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 1.5,
     scene: null,
     measure: measureStartup,
+  }),
+  part({
+    name: "secrets",
+    about: "the start of a workload with ten secrets, beside one with none",
+    minutes: 0.7,
+    quickMinutes: 0.3,
+    scene: null,
+    measure: measureSecrets,
   }),
   part({
     name: "fencing",

@@ -5,6 +5,7 @@ import type { AgentsData } from "./agents/figures.ts";
 import type { AuctionsData } from "./auctions/figures.ts";
 import type { FencingData } from "./fencing/figures.ts";
 import type { NamesData } from "./names/figures.ts";
+import type { SecretsData } from "./secrets/tables.ts";
 import type { StartupData } from "./startup/figures.ts";
 import type { LoadResult } from "./load.ts";
 import type { Costs } from "./process-costs.ts";
@@ -229,6 +230,7 @@ export interface Results {
   readonly agents: AgentsData;
   readonly auctions: AuctionsData;
   readonly startup: StartupData;
+  readonly secrets: SecretsData;
   readonly fencing: FencingData;
   readonly names: NamesData;
   readonly volumes: VolumesData;

@@ -11,6 +11,7 @@ import type { Shell } from "../shell/shell.ts";
 import { humanDuration } from "../shell/table.ts";
 import { shortCommit } from "../repository/commit-text.ts";
 import { momentText } from "../shell/moment.ts";
+import { askForUnreadable } from "../secret/unreadable.ts";
 import { isEmpty, renderPlan } from "./plan-text.ts";
 import { sourceOf, thingsMax, thingsShown, type Source } from "./source.ts";
 import { watchRestore } from "./watch-restore.ts";
@@ -58,6 +59,7 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
     try {
       const done = await apply(call, shell, connection, source, plan);
       shell.out(json ? `${JSON.stringify(done)}\n` : doneText(done, call));
+      shell.err(await askForUnreadable(connection.api));
       return exit.done;
     } catch (error) {
       if (!(error instanceof Failure) || error.reason !== "stale" || plans >= plansMax) throw error;

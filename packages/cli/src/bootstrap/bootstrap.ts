@@ -1,5 +1,6 @@
 /** `aether cluster bootstrap`: twelve steps, and two more from a backup, each of which finds out what is already there before it acts. */
 import type { CloudProvider } from "@aether/cloud/provider";
+import { askForUnreadable } from "../secret/unreadable.ts";
 import { counted } from "../shell/counted.ts";
 import { parsePlace, type BackupPlace } from "../repository/place.ts";
 import type { Run } from "../shell/command.ts";
@@ -158,6 +159,7 @@ async function build(b: Bootstrap, { from, withArtifacts }: Asked): Promise<Read
     await steps.run("elect a leader and reach quorum", () => awaitLeader(b, peers));
     await steps.run("initialise the store", () => initialiseStore(b, identity, peers));
     if (backup !== null) await steps.run("restore the backup", () => restoreBackup(b, peers, backup));
+    if (backup !== null) b.shell.err(await askForUnreadable(peers.api));
     return await steps.run("verify readiness", () => verifyReadiness(b, identity, peers));
   } finally {
     peers.close();
