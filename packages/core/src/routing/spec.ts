@@ -3,13 +3,12 @@ import * as Schema from "effect/Schema";
 import { IpAddress, Port } from "../entrance/settings.ts";
 import { between, Index, listOf, matching, text } from "../kernel/fields.ts";
 import { Name } from "../workload-spec/spec.ts";
+import { anyHost, defaultDrain, drainingMax, isHttp, sidesMax, wholeWeight } from "./plan.ts";
 
-/** Weights add up to this. */
-export const wholeWeight = 10_000;
-export const sidesMax = 8;
+export { anyHost, defaultDrain, isHttp, sidesMax, wholeWeight };
+
 export const instancesMax = 1_000;
 export const pathCharsMax = 200;
-export const anyHost = "*";
 
 export const RoutingId = matching(/^[a-z0-9][a-z0-9._@-]{0,127}$/, "1 to 128 lower-case letters, digits and . _ @ -");
 export const SideName = matching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, "1 to 64 letters, digits and . _ -");
@@ -68,18 +67,13 @@ export const Routing = Schema.Struct({
 });
 export type Routing = typeof Routing.Type;
 
-export const defaultDrain: Routing["drain"] = { requestsMs: 30_000, connectionsMs: 300_000 };
-
 /** Under "routing/ID" in the view of each entrance. */
 export interface RoutingView extends Routing {
   readonly revision: number;
 }
 
-export const drainingMax = 2_000;
-
 /** No new request follows an earlier revision. `draining`: instances that it does not list, and that still have connections. */
 export const RoutingReport = Schema.Struct({ revision: Index, draining: listOf(InstanceId, drainingMax) });
 export type RoutingReport = typeof RoutingReport.Type;
 
-export const isHttp = (route: Route): route is HttpRoute => "host" in route;
 export const routeText = (route: Route): string => (isHttp(route) ? `${route.host}${route.path}` : `TCP port ${route.port}`);

@@ -1,14 +1,10 @@
 /** What the proxies count, and how the leader reads it. None of it is in the log. */
 import * as Schema from "effect/Schema";
 import { Index, listOf, text } from "../kernel/fields.ts";
+import { addTraffic, latencyBoundsMs, latencyBucket, noTraffic, trafficTopic } from "./counters.ts";
 import { RoutingId, SideName } from "./spec.ts";
 
-export const trafficTopic = "traffic";
-
-/** `latency[i]` counts answers that began within `latencyBoundsMs[i]`, and later than the bound before. The last counts the rest. */
-export const latencyBoundsMs = [
-  1, 2, 3, 5, 7, 10, 15, 20, 30, 50, 75, 100, 150, 200, 300, 500, 750, 1_000, 1_500, 2_000, 3_000, 5_000, 10_000, 30_000,
-] as const;
+export { addTraffic, latencyBoundsMs, latencyBucket, noTraffic, trafficTopic };
 
 export const Traffic = Schema.Struct({
   /** Requests that were answered, by the instance or with an error of the proxy; and TCP connections. */
@@ -33,28 +29,6 @@ export interface TrafficReading {
 
 /** The leader's port. It asks the live entrances, and never rejects: one that is late has no reading. */
 export type ReadTraffic = (routings: readonly string[]) => Promise<readonly TrafficReading[]>;
-
-export const noTraffic: Traffic = {
-  requests: 0,
-  errors: 0,
-  latency: [...latencyBoundsMs, 0].map(() => 0),
-  inFlight: 0,
-  queued: 0,
-};
-
-/** `a` plus `times` × `b`. */
-export const addTraffic = (a: Traffic, b: Traffic, times = 1): Traffic => ({
-  requests: a.requests + times * b.requests,
-  errors: a.errors + times * b.errors,
-  latency: a.latency.map((count, at) => count + times * (b.latency[at] ?? 0)),
-  inFlight: a.inFlight + times * b.inFlight,
-  queued: a.queued + times * b.queued,
-});
-
-export function latencyBucket(ms: number): number {
-  const at = latencyBoundsMs.findIndex((bound) => ms <= bound);
-  return at < 0 ? latencyBoundsMs.length : at;
-}
 
 /** The lowest bound within which this share (0 to 1) of the answers began. Infinity beyond the last bound; null without answers. */
 export function latencyQuantileMs({ latency }: Pick<Traffic, "latency">, share: number): number | null {

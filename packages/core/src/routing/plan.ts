@@ -1,0 +1,32 @@
+/** What a routing means for one request. Every proxy follows it. It loads no Schema, so agents and proxies stay small. */
+import type { HttpRoute, Route, Routing, Rule } from "./spec.ts";
+
+/** Weights add up to this. */
+export const wholeWeight = 10_000;
+export const sidesMax = 8;
+export const drainingMax = 2_000;
+export const anyHost = "*";
+export const visitorCookie = "aether_id";
+export const defaultDrain: Routing["drain"] = { requestsMs: 30_000, connectionsMs: 300_000 };
+
+export const isHttp = (route: Route): route is HttpRoute => "host" in route;
+
+export interface Plan {
+  /** A bucket goes to the first side whose `below` is higher. The last is {@link wholeWeight}. Empty: nothing serves. */
+  readonly shares: readonly { readonly side: string; readonly below: number }[];
+  readonly rules: readonly Rule[];
+}
+
+/** A side without instances gives its buckets to the others, which keep their proportions. */
+export function planOf({ sides, rules }: Pick<Routing, "sides" | "rules">): Plan {
+  const running = sides.filter(({ instances }) => instances.length > 0);
+  const weighted = running.filter(({ weight }) => weight > 0);
+  const total = weighted.reduce((sum, { weight }) => sum + weight, 0);
+  let sum = 0;
+  return {
+    shares: weighted.map(({ name, weight }) => ({ side: name, below: Math.round(((sum += weight) * wholeWeight) / total) })),
+    rules: rules.filter(({ side }) => running.some(({ name }) => name === side)),
+  };
+}
+
+export const sideOfBucket = ({ shares }: Plan, bucket: number): string | undefined => shares.find(({ below }) => bucket < below)?.side;

@@ -1,0 +1,39 @@
+/** The agent's side of the built-in proxy: one line of JSON each way on a Unix socket. */
+import { exchange } from "../control-socket.ts";
+import type { ProxyProgram } from "../guarded-proxy.ts";
+import type { Cut, Proxy, ProxyTable } from "../ports.ts";
+import type { ProxyFolder } from "../proxy-folder.ts";
+
+export const controlSocket = "control.sock";
+
+export type Order =
+  | { readonly t: "apply"; readonly table: ProxyTable }
+  | { readonly t: "cut"; readonly cut: Cut }
+  | { readonly t: "traffic"; readonly routings: readonly string[] }
+  | { readonly t: "draining" | "finish" };
+
+export class BuiltinProxy implements ProxyProgram {
+  readonly #folder: ProxyFolder;
+  readonly #command: readonly string[];
+
+  constructor(folder: ProxyFolder, command: readonly string[]) {
+    this.#folder = folder;
+    this.#command = command;
+  }
+
+  /** It listens from its first table on. */
+  prepare = async (): Promise<readonly string[]> => this.#command;
+  ping = (): Promise<void> => this.#ask({ t: "draining" });
+  finish = (): Promise<void> => this.#ask({ t: "finish" });
+  apply = (table: ProxyTable): ReturnType<Proxy["apply"]> => this.#ask({ t: "apply", table });
+  draining = (): ReturnType<Proxy["draining"]> => this.#ask({ t: "draining" });
+  cut = (cut: Cut): Promise<void> => this.#ask({ t: "cut", cut });
+  traffic = (routings: readonly string[]): ReturnType<Proxy["traffic"]> => this.#ask({ t: "traffic", routings });
+
+  async #ask<T>(order: Order): Promise<T> {
+    const text = await exchange(this.#folder.pathOf(controlSocket), JSON.stringify(order));
+    const { result, fault } = JSON.parse(text || '{"fault":"the proxy has ended"}') as { readonly result: T; readonly fault?: string };
+    if (fault !== undefined) throw new Error(fault);
+    return result;
+  }
+}

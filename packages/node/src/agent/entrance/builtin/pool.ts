@@ -1,0 +1,114 @@
+/** One side in the built-in proxy: its instances, what is open to each, its queue and its counters. */
+import { randomUUID } from "node:crypto";
+import { latencyBucket, noTraffic } from "@aether/core/routing/counters";
+import type { Instance } from "@aether/core/routing/spec";
+import type { Traffic } from "@aether/core/routing/traffic";
+import { proxyTimesMs } from "../own-paths.ts";
+import type { Cut } from "../ports.ts";
+
+export interface Target extends Instance, Record<Cut["what"], Set<Use>> {}
+
+/** A request or connection that wants an instance. It is given one, or null when none is left or the wait was too long. */
+export interface Use {
+  readonly what: Cut["what"];
+  /** Those that took no connection. */
+  readonly failed: Set<Target>;
+  readonly begin: (target: Target | null) => void;
+  readonly cut: () => void;
+}
+
+const queueMax = 10_000;
+const keyOf = ({ id, host, port }: Instance): string => `${id} ${host} ${port}`;
+
+export class Pool {
+  readonly series = randomUUID();
+  /** The listed ones, and those that drain. */
+  readonly #targets = new Map<string, Target>();
+  #listed: readonly Target[] = [];
+  /** Those that were listed last. They serve the queue of a side that has no instances any more. */
+  #serving: readonly Target[] = [];
+  #concurrency = 0;
+  #turn = 0;
+  readonly #queue = new Map<Use, NodeJS.Timeout>();
+  readonly #counts = { requests: 0, errors: 0, latency: [...noTraffic.latency] };
+
+  get traffic(): Traffic {
+    const inFlight = [...this.#targets.values()].reduce((sum, { requests, connections }) => sum + requests.size + connections.size, 0);
+    return { ...this.#counts, inFlight, queued: this.#queue.size };
+  }
+
+  list(instances: readonly Instance[], concurrency: number): void {
+    this.#listed = instances.map((one) => this.#targets.get(keyOf(one)) ?? { ...one, requests: new Set(), connections: new Set() });
+    for (const target of this.#listed) this.#targets.set(keyOf(target), target);
+    if (instances.length === 0) return;
+    [this.#serving, this.#concurrency] = [this.#listed, concurrency];
+    this.#serveQueue();
+  }
+
+  /** The unlisted instances with something open. The others are forgotten, and get nothing more. */
+  draining(): readonly Target[] {
+    const listed = new Set(this.#listed);
+    const unlisted = [...this.#targets.values()].filter((target) => !listed.has(target));
+    for (const target of unlisted) if (target.requests.size + target.connections.size === 0) this.#forget(target);
+    return unlisted.filter((target) => this.#targets.has(keyOf(target)));
+  }
+
+  cut({ instance, what }: Cut): void {
+    for (const target of this.draining().filter(({ id }) => id === instance)) {
+      this.#serving = this.#serving.filter((other) => other !== target);
+      for (const use of target[what]) use.cut();
+    }
+  }
+
+  acquire(use: Use): void {
+    if (this.#tryToBegin(use)) return;
+    if (this.#queue.size >= queueMax) return use.begin(null);
+    const giveUp = (): void => void (this.#queue.delete(use) && use.begin(null));
+    this.#queue.set(use, setTimeout(giveUp, proxyTimesMs.queue));
+  }
+
+  /** Also for one that still waits. */
+  release(use: Use, target: Target | null): void {
+    clearTimeout(this.#queue.get(use));
+    this.#queue.delete(use);
+    if (target?.[use.what].delete(use) === true) this.#serveQueue();
+  }
+
+  count(isError: boolean, latencyMs?: number): void {
+    const counts = this.#counts;
+    counts.requests++;
+    if (isError) counts.errors++;
+    if (latencyMs === undefined) return;
+    const bucket = latencyBucket(Math.round(latencyMs));
+    counts.latency[bucket] = (counts.latency[bucket] ?? 0) + 1;
+  }
+
+  #forget(target: Target): void {
+    this.#targets.delete(keyOf(target));
+    this.#serving = this.#serving.filter((other) => other !== target);
+  }
+
+  #serveQueue(): void {
+    for (const [use, timer] of this.#queue) {
+      if (!this.#tryToBegin(use)) return;
+      clearTimeout(timer);
+      this.#queue.delete(use);
+    }
+  }
+
+  /** Round robin. An instance that has failed is tried again only when all have. */
+  #tryToBegin(use: Use): boolean {
+    const untried = use.failed.size === 0 ? this.#serving : this.#serving.filter((target) => !use.failed.has(target));
+    const targets = untried.length > 0 ? untried : this.#serving;
+    const limit = use.what === "requests" && this.#concurrency > 0 ? this.#concurrency : Infinity;
+    for (let left = targets.length; left > 0; left--) {
+      const target = targets[this.#turn++ % targets.length];
+      if (target === undefined || target.requests.size >= limit) continue;
+      target[use.what].add(use);
+      use.begin(target);
+      return true;
+    }
+    if (targets.length === 0) use.begin(null);
+    return targets.length === 0;
+  }
+}

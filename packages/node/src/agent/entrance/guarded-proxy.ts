@@ -1,0 +1,125 @@
+/** A proxy on a real machine: HAProxy or the built-in one, under a guard that ends it when its lease is over. */
+import { isDeepStrictEqual } from "node:util";
+import type { EntranceSettings, ProxyKind } from "@aether/core/entrance/settings";
+import { BuiltinProxy } from "./builtin/client.ts";
+import { answerMs } from "./control-socket.ts";
+import { obstacleAt } from "./free-port.ts";
+import { Haproxy, haproxyObstacle } from "./haproxy/haproxy.ts";
+import type { Cut, Proxy, ProxyProcess, ProxyTable } from "./ports.ts";
+import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
+import { VirtualAddressKeeper } from "./virtual-address.ts";
+
+export interface ProxyProgram extends Proxy {
+  /** Writes what a new process needs, and gives its command. */
+  prepare(table: ProxyTable): Promise<readonly string[]>;
+  /** Rejects until the new process takes orders. */
+  ping(): Promise<void>;
+  /** It closes its listeners, and ends with its last connection. */
+  finish(): Promise<void>;
+}
+
+/** started.json. */
+interface Started {
+  readonly kind: ProxyKind;
+  readonly settings: Omit<EntranceSettings, "virtual">;
+  readonly until: number;
+}
+
+/** `lease` has hundredths of a second since the boot, as /proc/uptime without its point. Whatever ends the guard's loop ends the group. */
+const guardScript = `trap '' HUP
+leased() { read -r now _ </proc/uptime && read -r until <lease && [ "\${now%.*}\${now#*.}" -lt "$until" ]; }
+leased || { echo "its lease has ended" >&2; exit; }
+{ "$@"; kill -s KILL 0; } &
+trap 'kill -s KILL 0' EXIT TERM INT
+echo -1000 2>/dev/null >/proc/self/oom_score_adj
+while leased; do command eval "sleep 0.5"; done
+`;
+
+export class GuardedProxy implements ProxyProcess {
+  readonly #folder: ProxyFolder;
+  readonly #builtinCommand: readonly string[];
+  readonly #keeper: VirtualAddressKeeper;
+  #started: (Started & { readonly program: ProxyProgram }) | null = null;
+  #table: ProxyTable | null = null;
+
+  /** It adopts the proxy that an earlier agent has started. */
+  constructor(folder: ProxyFolder, builtinCommand: readonly string[]) {
+    this.#folder = folder;
+    this.#builtinCommand = builtinCommand;
+    this.#keeper = new VirtualAddressKeeper(folder);
+    if (!folder.runs("proxy")) return;
+    const started = JSON.parse(folder.read("started.json")) as Omit<Started, "until">;
+    this.#started = { ...started, until: 10 * Number(folder.read("lease")), program: this.#programOf(started.kind) };
+  }
+
+  running = (): ProxyKind | null => (this.#started !== null && this.#folder.runs("proxy") ? this.#started.kind : null);
+
+  async start(table: ProxyTable, until: number): Promise<void> {
+    const { virtual: _virtual, ...settings } = table.settings;
+    const folder = this.#folder;
+    await this.stop(0);
+    const obstacle = settings.proxy === "builtin" ? "" : await haproxyObstacle();
+    if (obstacle !== null && settings.proxy === "haproxy") throw new Error(obstacle);
+    const kind = obstacle === null ? "haproxy" : "builtin";
+    await this.#awaitPorts(settings);
+    const program = this.#programOf(kind);
+    const command = await program.prepare(table);
+    folder.write("started.json", JSON.stringify({ kind, settings }));
+    this.#started = { kind, settings, until: 0, program };
+    this.renew(until);
+    folder.spawn("proxy", guardScript, command);
+    const answers = () => program.ping().then(() => true, () => false);
+    const isInTime = await waitUntil(async () => !folder.runs("proxy") || (await answers()), 3 * answerMs);
+    if (!isInTime || !folder.runs("proxy")) throw new Error(`the proxy does not start: ${folder.lastWordsOf("proxy") || "it says nothing"}`);
+  }
+
+  renew(until: number): void {
+    if (this.#started === null || until <= this.#started.until) return;
+    this.#folder.write("lease", `${Math.floor(until / 10)}\n`);
+    this.#started = { ...this.#started, until };
+  }
+
+  async stop(graceMs: number): Promise<void> {
+    if (graceMs > 0 && this.running() !== null) {
+      await this.#folder.releaseAddress();
+      await this.#program.finish().catch(() => undefined);
+      await this.#folder.end("proxy", graceMs);
+    }
+    await this.#folder.clear();
+    this.#started = null;
+  }
+
+  async apply(table: ProxyTable): Promise<readonly string[]> {
+    const { virtual, ...settings } = table.settings;
+    if (this.#started !== null && !isDeepStrictEqual(settings, this.#started.settings)) {
+      const { until } = this.#started;
+      await this.stop(answerMs / 2);
+      await this.start(table, until);
+    }
+    this.#table = table;
+    const faults = await this.#program.apply(table);
+    return [...faults, ...(await this.#keeper.keep(virtual))];
+  }
+
+  async draining(): ReturnType<Proxy["draining"]> {
+    await this.#keeper.keep(this.#table?.settings.virtual);
+    return this.#program.draining();
+  }
+
+  cut = async (cut: Cut): Promise<void> => this.#program.cut(cut);
+  traffic = async (routings: readonly string[]): ReturnType<Proxy["traffic"]> => this.#program.traffic(routings);
+
+  get #program(): ProxyProgram {
+    if (this.#started === null) throw new Error("no proxy runs");
+    return this.#started.program;
+  }
+
+  #programOf = (kind: ProxyKind): ProxyProgram =>
+    kind === "haproxy" ? new Haproxy(this.#folder) : new BuiltinProxy(this.#folder, this.#builtinCommand);
+
+  /** A proxy that was just killed may hold them for a moment. */
+  async #awaitPorts({ address, httpPort, httpsPort }: Started["settings"]): Promise<void> {
+    const obstacle = async () => (await obstacleAt(address, httpPort)) ?? obstacleAt(address, httpsPort);
+    if (!(await waitUntil(async () => (await obstacle()) === null, 300))) throw new Error((await obstacle()) ?? "its ports are taken");
+  }
+}

@@ -1,0 +1,233 @@
+/** Drives HAProxy in master-worker mode. Only a change of the TCP ports, or more sides than it has pools, takes a reload. */
+import { isDeepStrictEqual } from "node:util";
+import { addTraffic, noTraffic } from "@aether/core/routing/counters";
+import { isHttp } from "@aether/core/routing/plan";
+import type { SideReading, Traffic } from "@aether/core/routing/traffic";
+import { runTool } from "../../runtime/tool.ts";
+import { answerMs } from "../control-socket.ts";
+import { obstacleAt } from "../free-port.ts";
+import type { ProxyProgram } from "../guarded-proxy.ts";
+import type { Cut, Draining, ProxyTable } from "../ports.ts";
+import { waitUntil, type ProxyFolder } from "../proxy-folder.ts";
+import { HaproxyCertificates } from "./certificates.ts";
+import { changesTo, type WorkerState } from "./changes.ts";
+import { bucketsPerPool, configurationOf, latencyMap, type Frame } from "./configuration.ts";
+import { layoutOf, mapNames, type Layout } from "./layout.ts";
+import { Pools, sideKeys } from "./pools.ts";
+import { RuntimeApi, type Stat } from "./runtime-api.ts";
+
+/** Why the HAProxy on the PATH cannot be used, or null. */
+export async function haproxyObstacle(): Promise<string | null> {
+  try {
+    const build = await runTool("haproxy", ["-vv"], { timeout: answerMs });
+    const [, major, minor] = /version (\d+)\.(\d+)/.exec(build) ?? [];
+    const fits = Number(major) * 100 + Number(minor) >= 206 && / \+OPENSSL\b/.test(build) && / \+(?:STATIC_)?PCRE/.test(build);
+    return fits ? null : "HAProxy must be 2.6 or later, with OpenSSL and PCRE";
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+export class Haproxy implements ProxyProgram {
+  readonly #folder: ProxyFolder;
+  readonly #api: RuntimeApi;
+  readonly #pools: Pools;
+  readonly #certificates: HaproxyCertificates;
+  /** Null after a failure, and in a new agent: it is read again. */
+  #state: WorkerState | null = null;
+  #applied: { readonly layout: Layout; readonly sides: ReadonlySet<string> } | null = null;
+  #mayHaveOldWorkers = true;
+
+  constructor(folder: ProxyFolder) {
+    this.#folder = folder;
+    this.#api = new RuntimeApi(folder);
+    this.#pools = new Pools(folder);
+    this.#certificates = new HaproxyCertificates(folder, this.#api);
+  }
+
+  async prepare(table: ProxyTable): Promise<readonly string[]> {
+    const { frame, layout } = await this.#plan(table);
+    this.#writeFiles(table, frame, layout);
+    this.#folder.write("certificates.list", "");
+    this.#pools.frame = frame;
+    this.#pools.save();
+    return ["haproxy", "-W", "-db", "-S", "unix@master.sock,mode,600", "-f", "haproxy.cfg"];
+  }
+
+  async ping(): Promise<void> {
+    await this.#api.workerPid();
+    await this.#api.workers();
+  }
+
+  async finish(): Promise<void> {
+    const master = /^(\d+) +master /m.exec(await this.#api.askMaster("show proc"))?.[1];
+    if (master !== undefined) process.kill(Number(master), "SIGUSR1");
+  }
+
+  async apply(table: ProxyTable): Promise<readonly string[]> {
+    const { frame, layout, faults } = await this.#plan(table);
+    this.#pools.save();
+    if (!isDeepStrictEqual(frame, this.#pools.frame)) await this.#reload(table, frame, layout);
+    const { commands, next } = changesTo(this.#state ?? (await this.#readState()), layout);
+    this.#state = null;
+    await this.#api.run(commands);
+    this.#state = next;
+    this.#applied = { layout, sides: new Set(sideKeys(table.routings)) };
+    return [...faults, ...(await this.#certificates.apply(table.certificates))];
+  }
+
+  async draining(): Promise<readonly Draining[]> {
+    if (this.#applied === null) throw new Error("HAProxy has no table yet");
+    const { layout, sides } = this.#applied;
+    const { servers, bySide } = this.#pools;
+    if (servers.size === layout.servers.size && bySide.size === sides.size) return this.#api.workerPid().then(() => []);
+    const inUse = new Set([...layout.servers.values()].map(({ pool }) => pool));
+    const [found, left] = [new Map<string, Draining>(), new Set<string>()];
+    for (const { old, stats } of await this.#allStats()) {
+      const pending = new Map(stats.flatMap((stat) => (stat.server === null ? [[`${stat.lane}${stat.pool}`, stat.open] as const] : [])));
+      for (const { lane, pool, server: name, open, queued, isEnabled } of stats) {
+        const server = name === null || layout.servers.has(name) ? undefined : servers.get(name);
+        if (server === undefined || name === null) continue;
+        // A server that is still enabled may get what waits in its backend.
+        const count = isEnabled && (old !== undefined || !inUse.has(pool)) ? (pending.get(`${lane}${pool}`) ?? 0) : open + queued;
+        if (count === 0 && old === undefined && (await this.#delete(`${lane}${pool}/${name}`))) continue;
+        if (count > 0 || old === undefined) left.add(name);
+        if (count === 0) continue;
+        const { routing, instance } = server;
+        const sum = found.get(`${routing} ${instance}`) ?? { routing, instance, requests: 0, connections: 0 };
+        const what = lane === "h" ? "requests" : "connections";
+        found.set(`${routing} ${instance}`, { ...sum, [what]: sum[what] + count });
+      }
+    }
+    for (const name of servers.keys()) if (!layout.servers.has(name) && !left.has(name)) servers.delete(name);
+    await this.#releasePools(sides);
+    this.#pools.save();
+    return [...found.values()];
+  }
+
+  async cut({ routing, instance, what }: Cut): Promise<void> {
+    const workers = [undefined, ...(await this.#oldWorkers())];
+    for (const [name, server] of this.#pools.servers) {
+      if (server.routing !== routing || server.instance !== instance) continue;
+      for (const lane of what === "requests" ? ["h"] : ["u", "t"]) {
+        const path = `${lane}${server.pool}/${name}`;
+        for (const old of workers) for (const verb of ["disable", "shutdown sessions"]) await this.#api.ask(`${verb} server ${path}`, old);
+      }
+    }
+    this.#state = null;
+  }
+
+  async traffic(routings: readonly string[]): Promise<readonly SideReading[]> {
+    const { worker, totalOf } = await this.#counters();
+    return [...this.#pools.bySide].flatMap(([key, pool]) => {
+      const [routing = "", side = ""] = key.split(" ");
+      if (!routings.includes(routing)) return [];
+      const spent = this.#pools.spent.get(pool);
+      const before = spent?.worker === worker ? spent.traffic : noTraffic;
+      const series = `${this.#folder.leaderOf("proxy")?.start}.${worker}.${pool}.${spent?.turn ?? 0}`;
+      return [{ routing, side, series, ...addTraffic(totalOf(pool), before, -1) }];
+    });
+  }
+
+  /** A TCP port that is taken is left out: HAProxy would refuse the whole configuration. */
+  async #plan(table: ProxyTable): Promise<{ readonly frame: Frame; readonly layout: Layout; readonly faults: readonly string[] }> {
+    const pools = this.#pools.assign(table);
+    const layout = layoutOf(table, this.#pools.bySide);
+    for (const [name, server] of layout.servers) this.#pools.servers.set(name, server);
+    const [tcpPorts, faults] = [new Array<number>(), new Array<string>()];
+    for (const route of Object.values(table.routings).flatMap(({ routes }) => routes)) {
+      if (isHttp(route)) continue;
+      const fault = this.#pools.frame.tcpPorts.includes(route.port) ? null : await obstacleAt(table.settings.address, route.port);
+      if (fault === null) tcpPorts.push(route.port);
+      else faults.push(fault);
+    }
+    return { frame: { pools, tcpPorts: tcpPorts.toSorted((a, b) => a - b) }, layout, faults };
+  }
+
+  #writeFiles({ settings }: ProxyTable, frame: Frame, { servers, maps }: Layout): void {
+    for (const map of mapNames) this.#folder.write(`${map}.map`, [...maps[map]].map((row) => `${row.join(" ")}\n`).join(""));
+    this.#folder.write("latency.map", latencyMap);
+    this.#folder.write("haproxy.cfg", configurationOf(settings, frame, servers));
+  }
+
+  /** `reload` answers nothing in 2.6. It is over when another worker answers, and the old ones take nothing new. */
+  async #reload(table: ProxyTable, frame: Frame, layout: Layout): Promise<void> {
+    const api = this.#api;
+    const before = await api.workerPid();
+    this.#writeFiles(table, frame, layout);
+    [this.#state, this.#mayHaveOldWorkers] = [null, true];
+    await api.askMaster("reload").catch(() => undefined);
+    const isOver = async (): Promise<boolean> => {
+      const { current, old } = await api.workers();
+      if (current === before || current !== (await api.workerPid())) return false;
+      return !old.includes(before) || (await api.ask("show info", before)).includes("\nStopping: 1");
+    };
+    if (!(await waitUntil(() => isOver().catch(() => false), answerMs / 2)))
+      throw new Error(`HAProxy does not reload: ${this.#folder.lastWordsOf("proxy")}`);
+    [this.#pools.frame, this.#mayHaveOldWorkers] = [frame, true];
+    this.#pools.save();
+  }
+
+  async #readState(): Promise<WorkerState> {
+    const stats = await this.#api.stats();
+    const maps = await Promise.all(mapNames.map(async (map) => [map, await this.#api.rows(map)] as const));
+    return {
+      servers: new Map(stats.flatMap((stat) => (stat.server === null ? [] : [[`${stat.lane}${stat.pool}/${stat.server}`, stat] as const]))),
+      maps: Object.fromEntries(maps) as unknown as Layout["maps"],
+    };
+  }
+
+  /** HAProxy refuses while the server has idle connections. */
+  async #delete(path: string): Promise<boolean> {
+    const [state, found] = [this.#state, this.#state?.servers.get(path)];
+    this.#state = null;
+    const isDeleted = (await this.#api.ask(`disable server ${path};del server ${path}`)).includes("Server deleted");
+    if (isDeleted) state?.servers.delete(path);
+    else if (found !== undefined) state?.servers.set(path, { ...found, isEnabled: false });
+    this.#state = state;
+    return isDeleted;
+  }
+
+  async #releasePools(sides: ReadonlySet<string>): Promise<void> {
+    const { bySide, servers, spent } = this.#pools;
+    const occupied = new Set([...servers.values()].map(({ pool }) => pool));
+    const unused = [...bySide].filter(([key, pool]) => !sides.has(key) && !occupied.has(pool));
+    if (unused.length === 0) return;
+    const { worker, totalOf } = await this.#counters();
+    for (const [key, pool] of unused) {
+      spent.set(pool, { worker, turn: (spent.get(pool)?.turn ?? 0) + 1, traffic: { ...totalOf(pool), inFlight: 0, queued: 0 } });
+      bySide.delete(key);
+    }
+  }
+
+  /** Old workers add only what is open there. */
+  async #counters(): Promise<{ readonly worker: number; readonly totalOf: (pool: number) => Traffic }> {
+    const worker = await this.#api.workerPid();
+    const [all, latencies] = await Promise.all([this.#allStats(), this.#api.latencies()]);
+    if (worker !== (await this.#api.workerPid())) throw new Error("HAProxy has reloaded meanwhile");
+    const backends = all.flatMap(({ old, stats }) =>
+      stats.flatMap((stat) => (stat.server === null ? [old === undefined ? stat : { ...stat, requests: 0, errors: 0 }] : [])),
+    );
+    const byPool = Map.groupBy(backends, ({ pool }) => pool);
+    const totalOf = (pool: number): Traffic =>
+      (byPool.get(pool) ?? []).reduce(
+        (sum, { requests, errors, open, queued }) => addTraffic(sum, { requests, errors, latency: [], inFlight: Math.max(0, open - queued), queued }),
+        { ...noTraffic, latency: noTraffic.latency.map((_, at) => latencies.get(pool * bucketsPerPool + at) ?? 0) },
+      );
+    return { worker, totalOf };
+  }
+
+  async #allStats(): Promise<readonly { readonly old: number | undefined; readonly stats: readonly Stat[] }[]> {
+    const all = [];
+    for (const old of [undefined, ...(await this.#oldWorkers())]) all.push({ old, stats: await this.#api.stats(old) });
+    return all;
+  }
+
+  async #oldWorkers(): Promise<readonly number[]> {
+    if (!this.#mayHaveOldWorkers) return [];
+    const { frame } = this.#pools;
+    const { old } = await this.#api.workers();
+    if (frame === this.#pools.frame) this.#mayHaveOldWorkers = old.length > 0;
+    return old;
+  }
+}

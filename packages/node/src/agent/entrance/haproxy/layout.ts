@@ -1,0 +1,74 @@
+/**
+ * A table as HAProxy's pools, servers and map rows. Users' text gets here only as hex digits, `\xHH` or a digest, so that no host,
+ * path or header can become configuration or a command.
+ */
+import { addressText } from "@aether/core/kernel/address";
+import { anyHost, isHttp, planOf } from "@aether/core/routing/plan";
+import type { Routing, Rule } from "@aether/core/routing/spec";
+import type { ProxyTable } from "../ports.ts";
+import { digestOf } from "../visitors.ts";
+
+/** A pool has a backend for each: requests, upgraded connections, TCP. HAProxy can count and cut only by server. */
+export const lanes = ["h", "u", "t"] as const;
+export const mapNames = ["rules", "routes", "ports", "challenges"] as const;
+export type MapName = (typeof mapNames)[number];
+
+export interface Server {
+  readonly pool: number;
+  readonly address: string;
+  readonly concurrency: number;
+  readonly routing: string;
+  readonly instance: string;
+}
+
+export interface Layout {
+  /** By name. */
+  readonly servers: ReadonlyMap<string, Server>;
+  /** The rows of `rules` are in order. */
+  readonly maps: Readonly<Record<MapName, ReadonlyMap<string, string>>>;
+}
+
+export const sideKey = (routing: string, side: string): string => `${routing} ${side}`;
+
+/** `pools`: by {@link sideKey}. */
+export function layoutOf({ routings, challenges }: ProxyTable, pools: ReadonlyMap<string, number>): Layout {
+  const servers = new Map<string, Server>();
+  const maps = { rules: new Map<string, string>(), routes: new Map<string, string>(), ports: new Map<string, string>() };
+  for (const [id, routing] of Object.entries(routings)) {
+    const poolOf = (side: string): number => pools.get(sideKey(id, side)) ?? 0;
+    for (const { name, instances } of routing.sides) {
+      for (const instance of instances) {
+        const server = { pool: poolOf(name), address: addressText(instance), routing: id, instance: instance.id };
+        servers.set(`s${digestOf(JSON.stringify(server))}`, { ...server, concurrency: routing.concurrency });
+      }
+    }
+    const row = rowOf(routing, poolOf, maps.rules);
+    for (const route of routing.routes) {
+      if (!isHttp(route)) maps.ports.set(String(route.port), row);
+      else maps.routes.set(`${route.host === anyHost ? "" : hex(route.host)}:${hex(route.path === "/" ? "/" : `${route.path}/`)}`, row);
+    }
+  }
+  const answers = Object.entries(challenges).map(([token, answer]) => [hex(token), Buffer.from(answer).toString("base64")] as const);
+  return { servers, maps: { ...maps, challenges: new Map(answers) } };
+}
+
+/** "POOL", or "RULES:SALT:POOL:BELOW:POOL:BELOW…" with "-" for no rules or salt. One row changes a split at once. Pool 0 answers 503. */
+function rowOf(routing: Routing, poolOf: (side: string) => number, rows: Map<string, string>): string {
+  const { shares, rules } = planOf(routing);
+  const pools = shares.length === 0 ? ["0:10000"] : shares.map(({ side, below }) => `${poolOf(side)}:${below}`);
+  if (rules.length === 0 && shares.length <= 1) return String(shares[0] === undefined ? 0 : poolOf(shares[0].side));
+  const patterns = rules.map((rule) => [patternOf(rule), String(poolOf(rule.side))] as const);
+  const set = rules.length === 0 ? "-" : digestOf(JSON.stringify(patterns));
+  for (const [pattern, pool] of patterns) if (!rows.has(`^${set}${pattern}`)) rows.set(`^${set}${pattern}`, pool);
+  return [set, routing.sticky === null || shares.length <= 1 ? "-" : digestOf(routing.sticky), ...pools].join(":");
+}
+
+/** PCRE, for the text of all headers: each "name: value\r\n", with its name in lower case. */
+function patternOf({ by, name, value }: Rule): string {
+  const line = "(?s:.*\\n)?";
+  if (by === "header") return `${line}${escaped(`${name.toLowerCase()}: ${value}`)}\\r`;
+  return `${line}cookie:(?:[^\\r]*\\x3B)?\\x20*${escaped(`${name}=${value}`)}\\x20*[\\x3B\\r]`;
+}
+
+const hex = (text: string): string => Buffer.from(text).toString("hex").toUpperCase();
+const escaped = (text: string): string => hex(text).replaceAll(/../g, "\\x$&");

@@ -1,0 +1,66 @@
+/** Which side has which pool, and which instance a server stands for. HAProxy cannot say it, so it is kept in pools.json. */
+import type { Traffic } from "@aether/core/routing/traffic";
+import type { ProxyTable } from "../ports.ts";
+import type { ProxyFolder } from "../proxy-folder.ts";
+import { sideKey, type Server } from "./layout.ts";
+
+/** So many are there from the start: a new backend takes a reload. */
+const poolsMin = 64;
+
+interface Stored {
+  readonly pools: readonly (readonly [string, number])[];
+  readonly servers: readonly (readonly [string, Server])[];
+  readonly spent: readonly (readonly [number, Spent])[];
+  readonly tcpPorts: readonly number[];
+  readonly size: number;
+}
+
+/** What the earlier sides of a pool have added to this worker's counters. */
+interface Spent {
+  readonly worker: number;
+  readonly turn: number;
+  readonly traffic: Traffic;
+}
+
+export class Pools {
+  readonly #folder: ProxyFolder;
+  /** By {@link sideKey}. A side keeps its pool until it is gone and its last server is deleted. */
+  readonly bySide: Map<string, number>;
+  /** All that any worker may have, by name. */
+  readonly servers: Map<string, Server>;
+  readonly spent: Map<number, Spent>;
+  /** What the current worker was started with. */
+  frame: { readonly pools: number; readonly tcpPorts: readonly number[] };
+
+  constructor(folder: ProxyFolder) {
+    const stored = JSON.parse(folder.read("pools.json") || "null") as Stored | null;
+    this.#folder = folder;
+    this.bySide = new Map(stored?.pools);
+    this.servers = new Map(stored?.servers);
+    this.spent = new Map(stored?.spent);
+    this.frame = { pools: stored?.size ?? poolsMin, tcpPorts: stored?.tcpPorts ?? [] };
+  }
+
+  /** Gives each side a pool, and returns how many pools a worker must have. */
+  assign({ routings }: ProxyTable): number {
+    const taken = new Set(this.bySide.values());
+    let [free, size] = [1, this.frame.pools];
+    for (const key of sideKeys(routings)) {
+      if (this.bySide.has(key)) continue;
+      while (taken.has(free)) free++;
+      this.bySide.set(key, free);
+      taken.add(free);
+    }
+    while (size < Math.max(...taken)) size *= 2;
+    return size;
+  }
+
+  save(): void {
+    const { bySide, servers, spent, frame } = this;
+    const stored: Stored = { pools: [...bySide], servers: [...servers], spent: [...spent], tcpPorts: frame.tcpPorts, size: frame.pools };
+    this.#folder.write("pools.json", JSON.stringify(stored));
+  }
+}
+
+export const sideKeys = (routings: ProxyTable["routings"]): readonly string[] =>
+  Object.entries(routings).flatMap(([id, { sides }]) => sides.map(({ name }) => sideKey(id, name)));

@@ -1,0 +1,109 @@
+/** HAProxy's Runtime API and master CLI, after the management guide of 2.6, section 9. */
+import { exchange } from "../control-socket.ts";
+import type { ProxyFolder } from "../proxy-folder.ts";
+import type { MapName } from "./layout.ts";
+
+/** A line of `show stat`. */
+export interface Stat {
+  readonly lane: string;
+  readonly pool: number;
+  /** Null for the backend itself. */
+  readonly server: string | null;
+  readonly isEnabled: boolean;
+  readonly limit: number;
+  readonly open: number;
+  readonly queued: number;
+  readonly requests: number;
+  readonly errors: number;
+}
+
+export interface Workers {
+  readonly current: number | null;
+  /** They finish the connections that they had at a reload. */
+  readonly old: readonly number[];
+}
+
+const commandsPerLine = 100;
+const successes = /^(?:|New server registered\.|Server deleted\.|Done\.)$/;
+
+export class RuntimeApi {
+  readonly #folder: ProxyFolder;
+
+  constructor(folder: ProxyFolder) {
+    this.#folder = folder;
+  }
+
+  /** Asks the current worker, or an old one. */
+  ask = (command: string, old?: number): Promise<string> =>
+    old === undefined ? exchange(this.#folder.pathOf("admin.sock"), command) : this.askMaster(`@!${old} ${command}`);
+
+  askMaster = (command: string): Promise<string> => exchange(this.#folder.pathOf("master.sock"), command);
+
+  /** In order. Rejects if HAProxy objects to any. */
+  async run(commands: readonly string[]): Promise<void> {
+    for (let at = 0; at < commands.length; at += commandsPerLine) {
+      const line = commands.slice(at, at + commandsPerLine).join(";");
+      const answer = await this.ask(line.replaceAll("\\", "\\\\"));
+      // Each command is answered with at least a line feed.
+      const objection = answer === "" ? "no answer" : answer.split("\n").find((one) => !successes.test(one));
+      if (objection !== undefined) throw new Error(`HAProxy refuses a change: ${objection}`);
+    }
+  }
+
+  async workerPid(): Promise<number> {
+    const pid = /^Pid: (\d+)$/m.exec(await this.ask("show info"))?.[1];
+    if (pid === undefined) throw new Error("HAProxy does not tell its pid");
+    return Number(pid);
+  }
+
+  async workers(): Promise<Workers> {
+    const text = await this.askMaster("show proc");
+    if (!text.includes("# workers")) throw new Error("HAProxy does not list its workers");
+    const pids = (part = ""): readonly number[] => [...part.matchAll(/^(\d+) +worker /gm)].map(([, pid]) => Number(pid));
+    const [current, old] = text.split("# old workers");
+    return { current: pids(current)[0] ?? null, old: pids(old) };
+  }
+
+  /** Of the pools. An old worker that has just ended has none. */
+  async stats(old?: number): Promise<readonly Stat[]> {
+    const text = await this.ask("show stat -1 6 -1", old);
+    if (text.startsWith("# pxname,")) return parseStats(text);
+    if (old !== undefined && !(await this.workers()).old.includes(old)) return [];
+    throw new Error("HAProxy does not tell its statistics");
+  }
+
+  async rows(map: MapName): Promise<Map<string, string>> {
+    const text = await this.ask(`show map ${map}.map`);
+    return new Map([...text.matchAll(/^0x\w+ (\S+) (\S+)$/gm)].map(([, key = "", value = ""]) => [key, value]));
+  }
+
+  /** Counts, by key. */
+  async latencies(): Promise<ReadonlyMap<number, number>> {
+    const text = await this.ask("show table latency");
+    return new Map([...text.matchAll(/ key=(\d+) .*conn_cnt=(\d+)/g)].map(([, key, count]) => [Number(key), Number(count)]));
+  }
+}
+
+function parseStats(text: string): readonly Stat[] {
+  const [header = "", ...lines] = text.slice(2).split("\n");
+  const columns = new Map(header.split(",").map((name, at) => [name, at]));
+  return lines.flatMap((line) => {
+    const [, lane, pool] = /^([hut])([1-9]\d*),/.exec(line) ?? [];
+    if (lane === undefined) return [];
+    const cells = line.split(",");
+    const cell = (name: string): string => cells[columns.get(name) ?? -1] ?? "";
+    const count = (name: string): number => Number(cell(name));
+    const answers = [1, 2, 3, 4, 5].reduce((sum, kind) => sum + count(`hrsp_${kind}xx`), 0);
+    return {
+      lane,
+      pool: Number(pool),
+      server: cell("svname") === "BACKEND" ? null : cell("svname"),
+      isEnabled: !cell("status").startsWith("MAINT"),
+      limit: count("slim"),
+      open: count("scur"),
+      queued: count("qcur"),
+      requests: lane === "t" ? count("stot") : answers,
+      errors: count(lane === "t" ? "econ" : "hrsp_5xx"),
+    };
+  });
+}

@@ -1,0 +1,81 @@
+/** Runs keepalived beside the proxy, so that one of the entrances whose proxy runs holds the virtual address (VRRP 3, RFC 5798). */
+import { BlockList } from "node:net";
+import { networkInterfaces } from "node:os";
+import type { VirtualAddress } from "@aether/core/entrance/settings";
+import { livesFunction } from "../runtime/processes.ts";
+import type { ProxyFolder } from "./proxy-folder.ts";
+
+const restartMs = 4_000;
+
+/** It ends with the proxy, also without an agent. A keepalived that was killed leaves the address behind. */
+const guardScript = `trap '' HUP
+trap 'leaving=1' TERM INT
+${livesFunction}
+keepalived --dont-fork --log-console --no-syslog --vrrp --use-file "$PWD/keepalived.conf" --pid "$PWD/vrrp-parent" --vrrp_pid "$PWD/vrrp" 2>keepalived.log &
+child=$!
+while [ -z "$leaving" ] && lives "$1" "$2" && lives "$child"; do sleep 0.2; done 2>/dev/null
+kill -s TERM "$child" 2>/dev/null
+ip address del "$3/32" dev "$4" 2>/dev/null
+wait
+kill -s KILL 0
+`;
+
+/** All have one priority and none preempts, so the address moves only when its holder fails: after three missed advertisements. */
+export const keepalivedConfiguration = ({ address, routerId }: VirtualAddress, device: string): string => `global_defs {
+  vrrp_version 3
+  max_auto_priority -1
+}
+vrrp_instance aether {
+  state BACKUP
+  nopreempt
+  interface ${device}
+  virtual_router_id ${routerId}
+  advert_int 0.4
+  virtual_ipaddress {
+    ${address}/32
+  }
+}
+`;
+
+export class VirtualAddressKeeper {
+  readonly #folder: ProxyFolder;
+  #spawned = { at: -Infinity, beside: 0 };
+
+  constructor(folder: ProxyFolder) {
+    this.#folder = folder;
+  }
+
+  /** Resolves with what does not work. */
+  async keep(virtual: VirtualAddress | undefined): Promise<readonly string[]> {
+    const folder = this.#folder;
+    const wanted = virtual === undefined ? "" : JSON.stringify(virtual);
+    const isSame = folder.read("virtual.json") === wanted;
+    if (isSame && (virtual === undefined || folder.runs("keepalived"))) return [];
+    const proxy = folder.leaderOf("proxy");
+    const words = isSame ? folder.lastWordsOf("keepalived") : "";
+    const faults = isSame ? [`keepalived has ended: ${words.endsWith("not found") ? "it is not installed" : words}`] : [];
+    if (isSame && proxy?.pid === this.#spawned.beside && performance.now() < this.#spawned.at + restartMs) return faults;
+    await folder.releaseAddress();
+    folder.remove("virtual.json");
+    if (virtual === undefined || proxy === null) return [];
+    const device = virtual.interface ?? deviceOf(virtual.address);
+    if (device === undefined) return [`no network of the node holds ${virtual.address}; name one with --interface`];
+    for (const stale of ["vrrp", "vrrp-parent"]) folder.remove(stale);
+    folder.write("keepalived.conf", keepalivedConfiguration(virtual, device));
+    folder.write("virtual.json", wanted);
+    folder.spawn("keepalived", guardScript, [String(proxy.pid), String(proxy.start), virtual.address, device]);
+    this.#spawned = { at: performance.now(), beside: proxy.pid };
+    return faults;
+  }
+}
+
+function deviceOf(address: string): string | undefined {
+  return Object.entries(networkInterfaces()).find(([, networks = []]) =>
+    networks.some(({ family, cidr }) => {
+      const [own = "", bits] = cidr?.split("/") ?? [];
+      const list = new BlockList();
+      if (family === "IPv4" && own !== "") list.addSubnet(own, Number(bits));
+      return list.check(address);
+    }),
+  )?.[0];
+}
