@@ -8,6 +8,7 @@ import { defineNoun, type BackupCodec } from "../kernel/noun.ts";
 import { CloseEntrance, ReportEntrance } from "./commands.ts";
 import { entranceRules } from "./decide.ts";
 import { EntranceCloseOrdered, entranceEvents, EntranceOpened } from "./events.ts";
+import { entranceRoutes } from "./routes.ts";
 import { EntranceSettings, type EntranceView } from "./settings.ts";
 import { entrances, evolveEntrance, mayServe, type EntranceRow } from "./state.ts";
 
@@ -49,6 +50,7 @@ export const entrance = defineNoun({
   evolve: evolveEntrance,
   controller,
   backup,
+  routes: [entranceRoutes],
   view: {
     to: "self",
     needs: () => EntranceOpened.level,

@@ -29,4 +29,3 @@ export function latencyBucket(ms: number): number {
   const at = latencyBoundsMs.findIndex((bound) => ms <= bound);
   return at < 0 ? latencyBoundsMs.length : at;
 }
-

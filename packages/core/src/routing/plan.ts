@@ -29,4 +29,5 @@ export function planOf({ sides, rules }: Pick<Routing, "sides" | "rules">): Plan
   };
 }
 
-export const sideOfBucket = ({ shares }: Plan, bucket: number): string | undefined => shares.find(({ below }) => bucket < below)?.side;
+export const sideOfBucket = ({ shares }: Plan, bucket: number): string | undefined =>
+  shares.find(({ below }) => bucket < below)?.side;

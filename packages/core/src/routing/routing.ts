@@ -4,6 +4,7 @@ import { defineNoun } from "../kernel/noun.ts";
 import { ReportRouting } from "./commands.ts";
 import { routingRules } from "./decide.ts";
 import { routingEvents, RoutingSet } from "./events.ts";
+import { routingRoutes } from "./routes.ts";
 import type { RoutingView } from "./spec.ts";
 import { evolveRouting, routings } from "./state.ts";
 
@@ -12,6 +13,7 @@ export const routing = defineNoun({
   events: routingEvents,
   commands: routingRules,
   evolve: evolveRouting,
+  routes: [routingRoutes],
   view: {
     to: { agentsIn: entrances.name },
     needs: () => RoutingSet.level,

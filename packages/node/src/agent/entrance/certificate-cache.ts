@@ -46,7 +46,9 @@ export class CertificateCache {
     }
     return {
       certificates: Object.fromEntries([...this.#held].map(([host, { pem }]) => [host, pem])),
-      challenges: Object.fromEntries(Object.values(wanted).flatMap(({ challenge }) => (challenge ? [[challenge.token, challenge.answer]] : []))),
+      challenges: Object.fromEntries(
+        Object.values(wanted).flatMap(({ challenge }) => (challenge ? [[challenge.token, challenge.answer]] : [])),
+      ),
     };
   }
 

@@ -163,7 +163,10 @@ export class Entrance implements Work {
     for (const [id, routing] of Object.entries(thingsOf<RoutingView>(view, "routing"))) {
       const instances = draining?.flatMap((one) => (one.routing === id ? [one.instance] : [])).toSorted();
       if (instances === undefined || instances.length > drainingMax) continue;
-      states.set(`routing/${id}`, { of: routing, state: { revision: routing.revision, draining: instances } satisfies RoutingReport });
+      states.set(`routing/${id}`, {
+        of: routing,
+        state: { revision: routing.revision, draining: instances } satisfies RoutingReport,
+      });
     }
     const isNew = !isDeepStrictEqual(states, this.#states);
     this.#states = states;

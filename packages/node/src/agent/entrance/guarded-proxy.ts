@@ -68,9 +68,14 @@ export class GuardedProxy implements ProxyProcess {
     this.#started = { kind, settings, until: 0, program };
     this.renew(until);
     folder.spawn("proxy", guardScript, command);
-    const answers = () => program.ping().then(() => true, () => false);
+    const answers = () =>
+      program.ping().then(
+        () => true,
+        () => false,
+      );
     const isInTime = await waitUntil(async () => !folder.runs("proxy") || (await answers()), 3 * answerMs);
-    if (!isInTime || !folder.runs("proxy")) throw new Error(`the proxy does not start: ${folder.lastWordsOf("proxy") || "it says nothing"}`);
+    if (!isInTime || !folder.runs("proxy"))
+      throw new Error(`the proxy does not start: ${folder.lastWordsOf("proxy") || "it says nothing"}`);
   }
 
   renew(until: number): void {
@@ -120,6 +125,7 @@ export class GuardedProxy implements ProxyProcess {
   /** A proxy that was just killed may hold them for a moment. */
   async #awaitPorts({ address, httpPort, httpsPort }: Started["settings"]): Promise<void> {
     const obstacle = async () => (await obstacleAt(address, httpPort)) ?? obstacleAt(address, httpsPort);
-    if (!(await waitUntil(async () => (await obstacle()) === null, 300))) throw new Error((await obstacle()) ?? "its ports are taken");
+    if (!(await waitUntil(async () => (await obstacle()) === null, 300)))
+      throw new Error((await obstacle()) ?? "its ports are taken");
   }
 }

@@ -12,5 +12,12 @@ export const ownAnswers = {
 };
 
 /** Both proxies keep to these. */
-export const proxyTimesMs = { connect: 2_000, header: 30_000, keepAlive: 65_000, queue: 30_000, silence: 300_000, tunnel: 3_600_000 };
+export const proxyTimesMs = {
+  connect: 2_000,
+  header: 30_000,
+  keepAlive: 65_000,
+  queue: 30_000,
+  silence: 300_000,
+  tunnel: 3_600_000,
+};
 export const retriesMax = 3;

@@ -93,6 +93,7 @@ export class ProxyFolder {
 }
 
 export async function waitUntil(holds: () => boolean | Promise<boolean>, withinMs: number): Promise<boolean> {
-  for (const end = performance.now() + withinMs; !(await holds()); await sleep(lookMs)) if (performance.now() >= end) return false;
+  for (const end = performance.now() + withinMs; !(await holds()); await sleep(lookMs))
+    if (performance.now() >= end) return false;
   return true;
 }

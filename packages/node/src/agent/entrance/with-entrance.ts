@@ -39,7 +39,9 @@ export class WithEntrance implements Work {
 
   observe(): ReturnType<Work["observe"]> {
     const [seen, own] = [this.#work.observe(), this.#entrance?.observe()];
-    return own === undefined ? seen : { ...seen, running: [...seen.running, ...own.running], states: { ...own.states, ...seen.states } };
+    return own === undefined
+      ? seen
+      : { ...seen, running: [...seen.running, ...own.running], states: { ...own.states, ...seen.states } };
   }
 
   async traffic(routings: unknown): Promise<unknown> {

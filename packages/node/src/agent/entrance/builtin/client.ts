@@ -32,7 +32,10 @@ export class BuiltinProxy implements ProxyProgram {
 
   async #ask<T>(order: Order): Promise<T> {
     const text = await exchange(this.#folder.pathOf(controlSocket), JSON.stringify(order));
-    const { result, fault } = JSON.parse(text || '{"fault":"the proxy has ended"}') as { readonly result: T; readonly fault?: string };
+    const { result, fault } = JSON.parse(text || '{"fault":"the proxy has ended"}') as {
+      readonly result: T;
+      readonly fault?: string;
+    };
     if (fault !== undefined) throw new Error(fault);
     return result;
   }

@@ -15,11 +15,16 @@ const broken: OwnAnswer = { status: 502, text: "the instance did not answer\n" }
 const silent: OwnAnswer = { status: 504, text: "the instance did not answer in time\n" };
 
 export function answer(response: ServerResponse, { status, text }: OwnAnswer): void {
-  response.writeHead(status, STATUS_CODES[status], { "content-type": "text/plain", "content-length": Buffer.byteLength(text) }).end(text);
+  response
+    .writeHead(status, STATUS_CODES[status], { "content-type": "text/plain", "content-length": Buffer.byteLength(text) })
+    .end(text);
 }
 
 export const answerRaw = (client: Socket, { status, text }: OwnAnswer): void =>
-  endSoon(client, `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nconnection: close\r\ncontent-length: ${text.length}\r\n\r\n${text}`);
+  endSoon(
+    client,
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nconnection: close\r\ncontent-length: ${text.length}\r\n\r\n${text}`,
+  );
 
 /** Holds an instance for one use, and takes another when that fails. */
 class Attempts implements Use {
@@ -89,7 +94,15 @@ export function forwardRequest(request: IncomingMessage, response: ServerRespons
   const attempt = (target: Target | null): void => {
     if (target === null) return fail(noInstance);
     const { host, port } = target;
-    const own = (outgoing = send({ host, port, method: request.method, path: request.url, headers, agent: upstream, setHost: false }));
+    const own = (outgoing = send({
+      host,
+      port,
+      method: request.method,
+      path: request.url,
+      headers,
+      agent: upstream,
+      setHost: false,
+    }));
     let [isSent, isSilent] = [false, false];
     own.once("response", relay).on("error", () => {
       if (response.headersSent || isSilent || (isSent && !mayRepeat) || !attempts.retry(!own.reusedSocket))
@@ -104,7 +117,12 @@ export function forwardRequest(request: IncomingMessage, response: ServerRespons
       }),
     );
   };
-  const attempts = new Attempts(pool, "requests", guarded(attempt, () => fail({ status: 400, text: "bad request\n" })), () => response.destroy());
+  const attempts = new Attempts(
+    pool,
+    "requests",
+    guarded(attempt, () => fail({ status: 400, text: "bad request\n" })),
+    () => response.destroy(),
+  );
   response.once("close", () => {
     attempts.end();
     if (!response.writableFinished || !request.complete) outgoing?.destroy();
@@ -117,7 +135,9 @@ export function forwardUpgrade(request: IncomingMessage, client: Socket, head: B
   const headers = [...requestHeaders(request), "connection", "upgrade", "upgrade", request.headers.upgrade ?? ""];
   const headOf = (incoming: IncomingMessage, passed: readonly string[]): Buffer => {
     pool.count((incoming.statusCode ?? 502) >= 500, performance.now() - began);
-    const lines = [...passed, ...(cookie === undefined ? [] : ["set-cookie", cookie])].map((part, at) => part + (at % 2 === 0 ? ": " : "\r\n"));
+    const lines = [...passed, ...(cookie === undefined ? [] : ["set-cookie", cookie])].map(
+      (part, at) => part + (at % 2 === 0 ? ": " : "\r\n"),
+    );
     return Buffer.from(`HTTP/1.1 ${incoming.statusCode} ${incoming.statusMessage}\r\n${lines.join("")}\r\n`, "latin1");
   };
   const fail = (how: OwnAnswer): void => {
@@ -125,21 +145,35 @@ export function forwardUpgrade(request: IncomingMessage, client: Socket, head: B
     answerRaw(client, how);
   };
   // Bytes go through unread only after the instance has agreed to the upgrade.
-  withInstance(pool, client, () => fail(noInstance), (server) => {
-    const outgoing = send({ createConnection: () => server, method: request.method, path: request.url, headers, setHost: false });
-    outgoing.on("upgrade", (incoming, _socket, rest) => {
-      client.write(Buffer.concat([headOf(incoming, incoming.rawHeaders), rest]));
-      server.write(head);
-      splice(client, server);
-    });
-    outgoing.on("response", (incoming) => {
-      client.write(headOf(incoming, [...endToEnd(incoming, "transfer-encoding"), "connection", "close"]));
-      incoming.on("error", () => client.destroy()).on("end", () => endSoon(client, "")).pipe(client, { end: false });
-    });
-    outgoing.on("error", () => (client.bytesWritten === writtenBefore && !client.destroyed ? fail(broken) : client.destroy()));
-    const writtenBefore = client.bytesWritten;
-    outgoing.setTimeout(proxyTimesMs.silence, () => outgoing.destroy()).end();
-  });
+  withInstance(
+    pool,
+    client,
+    () => fail(noInstance),
+    (server) => {
+      const outgoing = send({
+        createConnection: () => server,
+        method: request.method,
+        path: request.url,
+        headers,
+        setHost: false,
+      });
+      outgoing.on("upgrade", (incoming, _socket, rest) => {
+        client.write(Buffer.concat([headOf(incoming, incoming.rawHeaders), rest]));
+        server.write(head);
+        splice(client, server);
+      });
+      outgoing.on("response", (incoming) => {
+        client.write(headOf(incoming, [...endToEnd(incoming, "transfer-encoding"), "connection", "close"]));
+        incoming
+          .on("error", () => client.destroy())
+          .on("end", () => endSoon(client, ""))
+          .pipe(client, { end: false });
+      });
+      outgoing.on("error", () => (client.bytesWritten === writtenBefore && !client.destroyed ? fail(broken) : client.destroy()));
+      const writtenBefore = client.bytesWritten;
+      outgoing.setTimeout(proxyTimesMs.silence, () => outgoing.destroy()).end();
+    },
+  );
 }
 
 export function forwardConnection(client: Socket, pool: Pool): void {
@@ -214,13 +248,17 @@ function requestHeaders(request: IncomingMessage): string[] {
   const own = ["x-forwarded-for", clientAddress(socket), "x-forwarded-proto", "encrypted" in socket ? "https" : "http"];
   // Without a length Node would send an empty body in chunks.
   const isBare = headers["content-length"] === undefined && headers["transfer-encoding"] === undefined;
-  const length = isBare && /^P/.test(request.method ?? "") ? ["content-length", "0"] : [];
+  const length = isBare && ["POST", "PUT", "PATCH"].includes(request.method ?? "") ? ["content-length", "0"] : [];
   return [...(headers.host === undefined ? ["host", ""] : []), ...endToEnd(request, "x-forwarded-proto"), ...length, ...own];
 }
 
 /** Names and values in turn. */
 function endToEnd({ rawHeaders, headers }: IncomingMessage, without: string): string[] {
-  const named = headers.connection?.toLowerCase().split(",").map((name) => name.trim()) ?? [];
+  const named =
+    headers.connection
+      ?.toLowerCase()
+      .split(",")
+      .map((name) => name.trim()) ?? [];
   const passed: string[] = [];
   for (let at = 0; at < rawHeaders.length; at += 2) {
     const name = rawHeaders[at] ?? "";

@@ -33,12 +33,17 @@ export class Pool {
   readonly #counts = { requests: 0, errors: 0, latency: [...noTraffic.latency] };
 
   get traffic(): Traffic {
-    const inFlight = [...this.#targets.values()].reduce((sum, { requests, connections }) => sum + requests.size + connections.size, 0);
+    const inFlight = [...this.#targets.values()].reduce(
+      (sum, { requests, connections }) => sum + requests.size + connections.size,
+      0,
+    );
     return { ...this.#counts, inFlight, queued: this.#queue.size };
   }
 
   list(instances: readonly Instance[], concurrency: number): void {
-    this.#listed = instances.map((one) => this.#targets.get(keyOf(one)) ?? { ...one, requests: new Set(), connections: new Set() });
+    this.#listed = instances.map(
+      (one) => this.#targets.get(keyOf(one)) ?? { ...one, requests: new Set(), connections: new Set() },
+    );
     for (const target of this.#listed) this.#targets.set(keyOf(target), target);
     if (instances.length === 0) return;
     [this.#serving, this.#concurrency] = [this.#listed, concurrency];

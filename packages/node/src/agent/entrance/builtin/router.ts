@@ -41,7 +41,12 @@ export class Router {
   }
 
   apply({ routings, challenges }: ProxyTable): void {
-    [this.#hosts, this.#ports, this.#listed, this.#challenges] = [new Map(), new Map(), new Set(), new Map(Object.entries(challenges))];
+    [this.#hosts, this.#ports, this.#listed, this.#challenges] = [
+      new Map(),
+      new Map(),
+      new Set(),
+      new Map(Object.entries(challenges)),
+    ];
     for (const [id, routing] of Object.entries(routings)) {
       const pools = this.#pools.get(id) ?? new Map<string, Pool>();
       this.#pools.set(id, pools);
@@ -52,10 +57,18 @@ export class Router {
         this.#listed.add(pool);
       }
       const plan = planOf(routing);
-      const service = { ...plan, pools, salt: routing.sticky === null || plan.shares.length <= 1 ? null : digestOf(routing.sticky) };
+      const service = {
+        ...plan,
+        pools,
+        salt: routing.sticky === null || plan.shares.length <= 1 ? null : digestOf(routing.sticky),
+      };
       for (const route of routing.routes) {
         if (!isHttp(route)) this.#ports.set(route.port, service);
-        else this.#hosts.set(route.host, [...(this.#hosts.get(route.host) ?? []), [route.path === "/" ? "/" : `${route.path}/`, service]]);
+        else
+          this.#hosts.set(route.host, [
+            ...(this.#hosts.get(route.host) ?? []),
+            [route.path === "/" ? "/" : `${route.path}/`, service],
+          ]);
       }
     }
     for (const prefixes of this.#hosts.values()) prefixes.sort(([a], [b]) => b.length - a.length);
@@ -107,7 +120,9 @@ export class Router {
   }
 
   traffic = (routings: readonly string[]): readonly SideReading[] =>
-    routings.flatMap((routing) => [...(this.#pools.get(routing) ?? [])].map(([side, pool]) => ({ routing, side, series: pool.series, ...pool.traffic })));
+    routings.flatMap((routing) =>
+      [...(this.#pools.get(routing) ?? [])].map(([side, pool]) => ({ routing, side, series: pool.series, ...pool.traffic })),
+    );
 }
 
 function poolOf(service: Service, visitor: string): Pool | undefined {
@@ -120,4 +135,6 @@ function matches(request: IncomingMessage, { by, name, value }: Rule): boolean {
 }
 
 const cookiesOf = ({ headers }: IncomingMessage, name: string): readonly string[] =>
-  (headers.cookie ?? "").split(";").flatMap((pair) => (pair.trimStart().startsWith(`${name}=`) ? [pair.trim().slice(name.length + 1)] : []));
+  (headers.cookie ?? "")
+    .split(";")
+    .flatMap((pair) => (pair.trimStart().startsWith(`${name}=`) ? [pair.trim().slice(name.length + 1)] : []));

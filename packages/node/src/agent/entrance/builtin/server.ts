@@ -1,6 +1,11 @@
 /** The process of the built-in proxy. It runs in the proxy's folder, and does what its control socket is told. */
 import { once } from "node:events";
-import { createServer as createHttpServer, type IncomingMessage, type Server as HttpServer, type ServerResponse } from "node:http";
+import {
+  createServer as createHttpServer,
+  type IncomingMessage,
+  type Server as HttpServer,
+  type ServerResponse,
+} from "node:http";
 import { createServer as createHttpsServer } from "node:https";
 import { createServer, type Server, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
@@ -15,7 +20,12 @@ import { answer, answerRaw, clientAddress, forwardConnection, forwardRequest, fo
 import { Router } from "./router.ts";
 
 const connectionsMax = 50_000;
-const httpOptions = { keepAliveTimeout: proxyTimesMs.keepAlive, headersTimeout: proxyTimesMs.header, requestTimeout: 0, noDelay: true };
+const httpOptions = {
+  keepAliveTimeout: proxyTimesMs.keepAlive,
+  headersTimeout: proxyTimesMs.header,
+  requestTimeout: 0,
+  noDelay: true,
+};
 
 /** Resolves when it was told to finish, and its last connection has ended. */
 export async function serveBuiltinProxy(): Promise<void> {
@@ -62,7 +72,10 @@ class BuiltinServer {
       try {
         await once(server.listen({ host: address, port, backlog: 4_096 }), "listening");
         // A failure to accept, as at the limit of open files, costs that connection only.
-        this.#listeners.set(port, server.on("error", () => undefined));
+        this.#listeners.set(
+          port,
+          server.on("error", () => undefined),
+        );
       } catch (error) {
         if (isWeb) throw new Error(listenFault(address, port, error as Error), { cause: error });
         faults.push(listenFault(address, port, error as Error));
@@ -88,7 +101,10 @@ class BuiltinServer {
 
   #webServer(isSecure: boolean): HttpServer {
     const server = isSecure
-      ? createHttpsServer({ ...httpOptions, SNICallback: (name, use) => use(null, this.#contexts.get(name.toLowerCase())?.context) })
+      ? createHttpsServer({
+          ...httpOptions,
+          SNICallback: (name, use) => use(null, this.#contexts.get(name.toLowerCase())?.context),
+        })
       : createHttpServer(httpOptions);
     server.setTimeout(proxyTimesMs.silence + proxyTimesMs.queue);
     server.on("request", (request: IncomingMessage, response: ServerResponse) => {

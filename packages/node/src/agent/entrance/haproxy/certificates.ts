@@ -35,9 +35,10 @@ export class HaproxyCertificates {
       else faults.push(`the certificate of ${host}: ${fault}`);
       isChanged = true;
     }
-    const gone = new Set(loaded.keys()).difference(new Set(hosts.map(fileOf)));
+    const wanted = new Set(hosts.map(fileOf));
+    const gone = [...loaded.keys()].filter((file) => !wanted.has(file));
     for (const file of gone) loaded.delete(file);
-    if (isChanged || gone.size > 0)
+    if (isChanged || gone.length > 0)
       this.#folder.write(list, hosts.flatMap((host) => (loaded.has(fileOf(host)) ? [`${lineOf(host)}\n`] : [])).join(""));
     for (const file of gone) {
       await this.#api.ask(`del ssl crt-list ${list} ${file};del ssl cert ${file}`);

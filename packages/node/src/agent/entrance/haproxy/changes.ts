@@ -9,7 +9,10 @@ export interface WorkerState {
 }
 
 /** New servers come first, then the rows that lead to them; what is old goes last. */
-export function changesTo(now: WorkerState, { servers, maps }: Layout): { readonly commands: readonly string[]; readonly next: WorkerState } {
+export function changesTo(
+  now: WorkerState,
+  { servers, maps }: Layout,
+): { readonly commands: readonly string[]; readonly next: WorkerState } {
   const [commands, next, listed] = [new Array<string>(), new Map(now.servers), new Set<string>()];
   for (const [name, server] of servers) {
     for (const lane of lanes) {

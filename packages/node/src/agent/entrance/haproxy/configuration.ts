@@ -24,7 +24,8 @@ export const serverOptions = (lane: string, { address, concurrency }: Server): s
   lane === "h" ? `${address} maxconn ${concurrency} pool-max-conn -1 pool-purge-delay 2s` : address;
 
 export function configurationOf(settings: EntranceSettings, frame: Frame, servers: ReadonlyMap<string, Server>): string {
-  const bind = (port: number): string => `bind ${addressText({ host: settings.address, port })}${settings.address === "::" ? " v4v6" : ""}`;
+  const bind = (port: number): string =>
+    `bind ${addressText({ host: settings.address, port })}${settings.address === "::" ? " v4v6" : ""}`;
   const byPool = Map.groupBy(servers, ([, { pool }]) => pool);
   const backends = Array.from({ length: frame.pools }, (_, at) => at + 1).flatMap((pool) =>
     lanes.flatMap((lane) => [
@@ -32,7 +33,8 @@ export function configurationOf(settings: EntranceSettings, frame: Frame, server
       ...(byPool.get(pool) ?? []).map(([name, server]) => `  server ${name} ${serverOptions(lane, server)}`),
     ]),
   );
-  const tcp = frame.tcpPorts.length === 0 ? [] : ["frontend ports from tcp", ...indented([...frame.tcpPorts.map(bind), ...tcpRules])];
+  const tcp =
+    frame.tcpPorts.length === 0 ? [] : ["frontend ports from tcp", ...indented([...frame.tcpPorts.map(bind), ...tcpRules])];
   const web = [bind(settings.httpPort), `${bind(settings.httpsPort)} ssl crt-list certificates.list strict-sni alpn http/1.1`];
   return [head(), "frontend web from http", ...indented([...web, ...httpRules]), ...tcp, ownBackends, ...backends, ""].join("\n");
 }

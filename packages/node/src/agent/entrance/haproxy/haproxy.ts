@@ -84,7 +84,9 @@ export class Haproxy implements ProxyProgram {
     const inUse = new Set([...layout.servers.values()].map(({ pool }) => pool));
     const [found, left] = [new Map<string, Draining>(), new Set<string>()];
     for (const { old, stats } of await this.#allStats()) {
-      const pending = new Map(stats.flatMap((stat) => (stat.server === null ? [[`${stat.lane}${stat.pool}`, stat.open] as const] : [])));
+      const pending = new Map(
+        stats.flatMap((stat) => (stat.server === null ? [[`${stat.lane}${stat.pool}`, stat.open] as const] : [])),
+      );
       for (const { lane, pool, server: name, open, queued, isEnabled } of stats) {
         const server = name === null || layout.servers.has(name) ? undefined : servers.get(name);
         if (server === undefined || name === null) continue;
@@ -106,15 +108,13 @@ export class Haproxy implements ProxyProgram {
   }
 
   async cut({ routing, instance, what }: Cut): Promise<void> {
-    const workers = [undefined, ...(await this.#oldWorkers())];
-    for (const [name, server] of this.#pools.servers) {
-      if (server.routing !== routing || server.instance !== instance) continue;
-      for (const lane of what === "requests" ? ["h"] : ["u", "t"]) {
-        const path = `${lane}${server.pool}/${name}`;
-        for (const old of workers) for (const verb of ["disable", "shutdown sessions"]) await this.#api.ask(`${verb} server ${path}`, old);
-      }
-    }
+    const paths = [...this.#pools.servers].flatMap(([name, server]) => {
+      const isMeant = server.routing === routing && server.instance === instance;
+      return isMeant ? (what === "requests" ? ["h"] : ["u", "t"]).map((lane) => `${lane}${server.pool}/${name}`) : [];
+    });
     this.#state = null;
+    for (const path of paths) await this.#api.ask(`disable server ${path};shutdown sessions server ${path}`);
+    for (const old of await this.#oldWorkers()) await this.#api.endSessions(old, paths);
   }
 
   async traffic(routings: readonly string[]): Promise<readonly SideReading[]> {
@@ -130,7 +130,9 @@ export class Haproxy implements ProxyProgram {
   }
 
   /** A TCP port that is taken is left out: HAProxy would refuse the whole configuration. */
-  async #plan(table: ProxyTable): Promise<{ readonly frame: Frame; readonly layout: Layout; readonly faults: readonly string[] }> {
+  async #plan(
+    table: ProxyTable,
+  ): Promise<{ readonly frame: Frame; readonly layout: Layout; readonly faults: readonly string[] }> {
     const pools = this.#pools.assign(table);
     const layout = layoutOf(table, this.#pools.bySide);
     for (const [name, server] of layout.servers) this.#pools.servers.set(name, server);
@@ -172,7 +174,9 @@ export class Haproxy implements ProxyProgram {
     const stats = await this.#api.stats();
     const maps = await Promise.all(mapNames.map(async (map) => [map, await this.#api.rows(map)] as const));
     return {
-      servers: new Map(stats.flatMap((stat) => (stat.server === null ? [] : [[`${stat.lane}${stat.pool}/${stat.server}`, stat] as const]))),
+      servers: new Map(
+        stats.flatMap((stat) => (stat.server === null ? [] : [[`${stat.lane}${stat.pool}/${stat.server}`, stat] as const])),
+      ),
       maps: Object.fromEntries(maps) as unknown as Layout["maps"],
     };
   }
@@ -210,8 +214,9 @@ export class Haproxy implements ProxyProgram {
     );
     const byPool = Map.groupBy(backends, ({ pool }) => pool);
     const totalOf = (pool: number): Traffic =>
-      (byPool.get(pool) ?? []).reduce(
-        (sum, { requests, errors, open, queued }) => addTraffic(sum, { requests, errors, latency: [], inFlight: Math.max(0, open - queued), queued }),
+      (byPool.get(pool) ?? []).reduce<Traffic>(
+        (sum, { requests, errors, open, queued }) =>
+          addTraffic(sum, { requests, errors, latency: [], inFlight: Math.max(0, open - queued), queued }),
         { ...noTraffic, latency: noTraffic.latency.map((_, at) => latencies.get(pool * bucketsPerPool + at) ?? 0) },
       );
     return { worker, totalOf };

@@ -45,10 +45,16 @@ export function layoutOf({ routings, challenges }: ProxyTable, pools: ReadonlyMa
     const row = rowOf(routing, poolOf, maps.rules);
     for (const route of routing.routes) {
       if (!isHttp(route)) maps.ports.set(String(route.port), row);
-      else maps.routes.set(`${route.host === anyHost ? "" : hex(route.host)}:${hex(route.path === "/" ? "/" : `${route.path}/`)}`, row);
+      else
+        maps.routes.set(
+          `${route.host === anyHost ? "" : hex(route.host)}:${hex(route.path === "/" ? "/" : `${route.path}/`)}`,
+          row,
+        );
     }
   }
-  const answers = Object.entries(challenges).map(([token, answer]) => [hex(token), Buffer.from(answer).toString("base64")] as const);
+  const answers = Object.entries(challenges).map(
+    ([token, answer]) => [hex(token), Buffer.from(answer).toString("base64")] as const,
+  );
   return { servers, maps: { ...maps, challenges: new Map(answers) } };
 }
 

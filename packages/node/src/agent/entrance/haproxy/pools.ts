@@ -57,7 +57,13 @@ export class Pools {
 
   save(): void {
     const { bySide, servers, spent, frame } = this;
-    const stored: Stored = { pools: [...bySide], servers: [...servers], spent: [...spent], tcpPorts: frame.tcpPorts, size: frame.pools };
+    const stored: Stored = {
+      pools: [...bySide],
+      servers: [...servers],
+      spent: [...spent],
+      tcpPorts: frame.tcpPorts,
+      size: frame.pools,
+    };
     this.#folder.write("pools.json", JSON.stringify(stored));
   }
 }

@@ -72,6 +72,13 @@ export class RuntimeApi {
     throw new Error("HAProxy does not tell its statistics");
   }
 
+  /** An old worker takes no command for a server. `paths`: "backend/server". */
+  async endSessions(old: number, paths: readonly string[]): Promise<void> {
+    const sessions = [...(await this.ask("show sess", old)).matchAll(/^(0x\w+): .* be=(\S+) srv=(\S+) /gm)];
+    for (const [, id, backend, server] of sessions)
+      if (paths.includes(`${backend}/${server}`)) await this.ask(`shutdown session ${id}`, old);
+  }
+
   async rows(map: MapName): Promise<Map<string, string>> {
     const text = await this.ask(`show map ${map}.map`);
     return new Map([...text.matchAll(/^0x\w+ (\S+) (\S+)$/gm)].map(([, key = "", value = ""]) => [key, value]));

@@ -1,6 +1,6 @@
 /** An instance of a service for the tests of proxies, and a client. All on loopback. */
 import { once } from "node:events";
-import { createServer, request, type IncomingHttpHeaders, type RequestOptions, type ServerResponse } from "node:http";
+import { createServer, request, type IncomingHttpHeaders, type IncomingMessage, type RequestOptions, type ServerResponse } from "node:http";
 import { createServer as createTcpServer, type AddressInfo, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { WebSocketServer } from "ws";
@@ -17,20 +17,23 @@ export interface TestInstance extends Instance {
 /** It answers with its id. /echo adds what it was sent, /fail has status 500, /drop closes the connection. Websockets echo. */
 export async function startInstance(id: string, kind: "http" | "tcp" = "http"): Promise<TestInstance> {
   const [held, seen, sockets] = [new Array<ServerResponse>(), new Array<string>(), new Set<Socket>()];
-  const web = createServer(async (incoming, response) => {
+  const serve = async (incoming: IncomingMessage, response: ServerResponse): Promise<void> => {
     const { method, url = "", headers } = incoming;
     const body = await text(incoming).catch(() => "");
     seen.push(`${method} ${url}`);
     if (url === "/hold") held.push(response);
     else if (url === "/drop") incoming.socket.destroy();
     else if (url === "/slow") setTimeout(() => response.end(id), 120);
-    else if (url.startsWith("/echo")) response.setHeader("set-cookie", ["a=1", "b=2"]).end(JSON.stringify({ url, headers, body }));
+    else if (url.startsWith("/echo"))
+      response.setHeader("set-cookie", ["a=1", "b=2"]).end(JSON.stringify({ url, headers, body }));
     else response.writeHead(url === "/fail" ? 500 : 200).end(id);
-  });
+  };
+  const web = createServer((incoming, response) => void serve(incoming, response));
   new WebSocketServer({ server: web, path: "/socket" }).on("connection", (socket) =>
     socket.on("error", () => undefined).on("message", (data: Buffer) => socket.send(`${id}:${data.toString()}`)),
   );
-  const echo = (socket: Socket) => socket.on("error", () => undefined).on("data", (data) => socket.write(`${id}:${data.toString()}`));
+  const echo = (socket: Socket) =>
+    socket.on("error", () => undefined).on("data", (data) => socket.write(`${id}:${data.toString()}`));
   const server = kind === "http" ? web : createTcpServer(echo);
   server.on("connection", (socket: Socket) => sockets.add(socket.on("close", () => sockets.delete(socket))));
   await once(server.listen(0, "127.0.0.1"), "listening");

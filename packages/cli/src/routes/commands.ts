@@ -1,0 +1,69 @@
+/** `aether routes …`, `aether entrance …` and `aether tls …`, as data. */
+import type { CommandSpec, Flag, Group } from "../shell/command.ts";
+import { allOutputs, detach, tableAndJson, timeout } from "../shell/flags.ts";
+
+export const routeGroups: readonly Group[] = [
+  { path: ["routes"], summary: "Which host, path or port leads to which service" },
+  { path: ["entrance"], summary: "Nodes that take the traffic of services" },
+];
+
+const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
+const integer = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "integer", placeholder, about });
+
+export const routeCommands: readonly CommandSpec[] = [
+  {
+    path: ["routes", "list"],
+    summary: "Show the routes, their URLs and how traffic is split",
+    examples: [
+      { line: "aether routes list", about: "" },
+      { line: "aether routes list -o wide", about: "with rules and revisions" },
+    ],
+    args: [],
+    flags: [],
+    outputs: allOutputs,
+    load: () => import("./list.ts"),
+  },
+  {
+    path: ["entrance", "list"],
+    summary: "Show the entrances and their proxies",
+    examples: [{ line: "aether entrance list", about: "" }],
+    args: [],
+    flags: [],
+    outputs: allOutputs,
+    load: () => import("./entrance-list.ts"),
+  },
+  {
+    path: ["entrance", "open"],
+    summary: "Make nodes entrances, or change their settings",
+    about: "What is not given stays as it is. On a local cluster each node gets a loopback address of its own, and ports from 8080 and 8443 on.",
+    examples: [
+      { line: "aether entrance open edge-1 edge-2", about: "on ports 80 and 443" },
+      { line: "aether entrance open edge-1 edge-2 --virtual-address 192.0.2.10", about: "one of them holds this address" },
+    ],
+    args: [{ name: "node", about: "nodes with an agent", optional: true, many: true, completion: "node" }],
+    flags: [
+      { name: "all", kind: "switch", about: "every node that has an agent now" },
+      text("address", "IP", "where it listens (default 0.0.0.0)"),
+      integer("http-port", "PORT", "default 80"),
+      integer("https-port", "PORT", "default 443"),
+      { ...text("proxy", "KIND", "haproxy, builtin, or auto: HAProxy if it is installed"), completion: ["auto", "haproxy", "builtin"] },
+      text("virtual-address", "IP", "moves to a healthy entrance, by keepalived; none: remove it"),
+      text("interface", "NAME", "of the virtual address (default: the one in its network)"),
+      integer("router-id", "N", "1 to 255, unique in that network (default: the address's last number)"),
+      detach,
+      timeout("how long to wait until they serve (default 1m)"),
+    ],
+    outputs: tableAndJson,
+    load: () => import("./entrance-open.ts"),
+  },
+  {
+    path: ["entrance", "close"],
+    summary: "Stop a node's proxy",
+    about: "It takes nothing new, and gives open requests 5 s.",
+    examples: [{ line: "aether entrance close edge-2", about: "" }],
+    args: [{ name: "node", about: "an entrance", completion: "node" }],
+    flags: [detach, timeout("how long to wait for its node (default 1m)")],
+    outputs: tableAndJson,
+    load: () => import("./entrance-close.ts"),
+  },
+];

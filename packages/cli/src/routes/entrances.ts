@@ -1,0 +1,35 @@
+/** What the commands about traffic share. */
+import { apiPaths } from "@aether/core/api/client-paths";
+import type { EntranceShown } from "@aether/core/entrance/routes";
+import type { Api } from "../context/api.ts";
+import type { Connection } from "../context/connection.ts";
+import { withFeature } from "../context/with-feature.ts";
+import type { Invocation } from "../shell/command.ts";
+import { printable } from "../shell/printable.ts";
+import type { Shell } from "../shell/shell.ts";
+import { renderTable, type Column } from "../shell/table.ts";
+
+export const noEntrance = "no node is an entrance; to make one: aether entrance open NODE";
+
+export const withEntrances = (call: Invocation, shell: Shell, use: (connection: Connection) => Promise<number>): Promise<number> =>
+  withFeature("entrances", call, shell, use, 4);
+
+export const readEntrances = (api: Api) =>
+  api.call<{ readonly index: number; readonly entrances: readonly EntranceShown[] }>("GET", apiPaths.entrances.list);
+
+const columns: readonly Column<EntranceShown>[] = [
+  { title: "NODE", cell: ({ node }) => node },
+  { title: "STATE", cell: ({ state }) => state },
+  { title: "PROXY", cell: ({ proxy }) => proxy ?? "-" },
+  { title: "URL", cell: ({ url }) => url ?? "-" },
+  { title: "HTTPS", cell: ({ settings }) => String(settings.httpsPort), right: true },
+  { title: "VIRTUAL", cell: ({ settings }) => settings.virtual?.address ?? "-", spare: 1 },
+  { title: "LISTENS", cell: ({ settings }) => settings.address, wide: true },
+];
+
+export const entranceTable = (entrances: readonly EntranceShown[], call: Invocation, shell: Shell): string =>
+  renderTable(columns, entrances, call.output === "wide", shell.columns).trimEnd();
+
+export function warnOf(entrances: readonly EntranceShown[], shell: Shell): void {
+  for (const { node, message } of entrances) if (message !== "") shell.err(`warning: ${node}: ${printable(message)}\n`);
+}

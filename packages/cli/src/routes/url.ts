@@ -1,0 +1,15 @@
+import type { EntranceShown } from "@aether/core/entrance/routes";
+import { addressText } from "@aether/core/kernel/address";
+import { anyHost, isHttp } from "@aether/core/routing/plan";
+import type { Route } from "@aether/core/routing/spec";
+
+/** Where a route is reached: through the first entrance that serves. Without one, as if it had the usual ports. */
+export function urlOf(route: Route, entrances: readonly EntranceShown[]): string {
+  const entrance = entrances.find(({ state }) => state === "serving");
+  const address = entrance?.settings.virtual?.address ?? entrance?.host ?? anyHost;
+  if (!isHttp(route)) return `tcp://${addressText({ host: address, port: route.port })}`;
+  const { httpPort = 80, httpsPort = 443 } = entrance?.settings ?? {};
+  const [scheme, port, usual] = route.tls === undefined ? ["http", httpPort, 80] : ["https", httpsPort, 443];
+  const place = addressText({ host: route.host === anyHost ? address : route.host, port });
+  return `${scheme}://${port === usual ? place.replace(/:\d+$/, "") : place}${route.path}`;
+}
