@@ -35,7 +35,8 @@ export const routeCommands: readonly CommandSpec[] = [
   {
     path: ["entrance", "open"],
     summary: "Make nodes entrances, or change their settings",
-    about: "What is not given stays as it is. On a local cluster each node gets a loopback address of its own, and ports from 8080 and 8443 on.",
+    about:
+      "What is not given stays as it is. On a local cluster each node gets a loopback address of its own, and ports from 8080 and 8443 on.",
     examples: [
       { line: "aether entrance open edge-1 edge-2", about: "on ports 80 and 443" },
       { line: "aether entrance open edge-1 edge-2 --virtual-address 192.0.2.10", about: "one of them holds this address" },
@@ -46,7 +47,10 @@ export const routeCommands: readonly CommandSpec[] = [
       text("address", "IP", "where it listens (default 0.0.0.0)"),
       integer("http-port", "PORT", "default 80"),
       integer("https-port", "PORT", "default 443"),
-      { ...text("proxy", "KIND", "haproxy, builtin, or auto: HAProxy if it is installed"), completion: ["auto", "haproxy", "builtin"] },
+      {
+        ...text("proxy", "KIND", "haproxy, builtin, or auto: HAProxy if it is installed"),
+        completion: ["auto", "haproxy", "builtin"],
+      },
       text("virtual-address", "IP", "moves to a healthy entrance, by keepalived; none: remove it"),
       text("interface", "NAME", "of the virtual address (default: the one in its network)"),
       integer("router-id", "N", "1 to 255, unique in that network (default: the address's last number)"),

@@ -14,8 +14,12 @@ export const run: Run = (call, shell) =>
     const { index } = await api.call<Written>("DELETE", apiPaths.entrances.close(node), { idempotencyKey: randomUUID() });
     const hint = `the order stands; see: aether node show ${node}`;
     if (closed)
-      await waitFor({ what: `entrance ${node} is closed`, withinMs: call.duration("timeout") ?? 60_000, everyMs: 100, hint }, async () =>
-        (await readEntrances(api)).entrances.some((one) => one.node === node) ? { waiting: "it has not confirmed it" } : { ready: null },
+      await waitFor(
+        { what: `entrance ${node} is closed`, withinMs: call.duration("timeout") ?? 60_000, everyMs: 100, hint },
+        async () =>
+          (await readEntrances(api)).entrances.some((one) => one.node === node)
+            ? { waiting: "it has not confirmed it" }
+            : { ready: null },
       );
     printResult(call, shell, { node, index, closed }, `entrance ${node} is ${closed ? "closed" : "closing"}`);
     return exit.done;

@@ -19,7 +19,12 @@ export const run: Run = (call, shell) => {
     const nodes = named.length > 0 ? named : (await readActiveAgents(api)).map(({ name }) => name);
     await open(api, call, nodes);
     const own = async () => (await readEntrances(api)).entrances.filter(({ node }) => nodes.includes(node));
-    const waiting = { what: "the entrances serve", withinMs: call.duration("timeout") ?? 60_000, everyMs: 100, hint: "see: aether entrance list" };
+    const waiting = {
+      what: "the entrances serve",
+      withinMs: call.duration("timeout") ?? 60_000,
+      everyMs: 100,
+      hint: "see: aether entrance list",
+    };
     const entrances = call.switched("detach") ? await own() : await waitFor(waiting, async () => progressOf(await own()));
     printResult(call, shell, { entrances }, nodes.length === 0 ? "no node has an agent" : entranceTable(entrances, call, shell));
     warnOf(entrances, shell);
@@ -42,5 +47,7 @@ function progressOf(entrances: readonly EntranceShown[]) {
   const hint = "its agent keeps trying; open it again with other settings, or close it";
   if (failed !== undefined) throw new Failure(exit.failed, `entrance ${failed.node}: ${printable(failed.message)}`, hint);
   const late = entrances.find(({ state }) => state !== "serving");
-  return late === undefined ? { ready: entrances } : { waiting: `${late.node} is ${late.state}${late.message && `: ${printable(late.message)}`}` };
+  return late === undefined
+    ? { ready: entrances }
+    : { waiting: `${late.node} is ${late.state}${late.message && `: ${printable(late.message)}`}` };
 }

@@ -3,7 +3,6 @@ import { once } from "node:events";
 import { Agent } from "node:http";
 import { createServer } from "node:net";
 import { afterAll, describe, expect, it } from "vitest";
-import { signalProcess } from "@aether/cloud/local/process-table";
 import type { EntranceShown } from "@aether/core/entrance/routes";
 import { SetRouting } from "@aether/core/routing/commands";
 import type { RoutingShown } from "@aether/core/routing/routes";
@@ -36,7 +35,8 @@ async function call<A>(method: "GET" | "POST", path: string, body?: unknown): Pr
   return connection.api.call<A>(method, path, { body }).finally(() => connection.close());
 }
 
-const behind = async () => (await call<{ routings: RoutingShown[] }>("GET", "/v1/routings")).routings.flatMap((one) => one.behind);
+const behind = async () =>
+  (await call<{ routings: RoutingShown[] }>("GET", "/v1/routings")).routings.flatMap((one) => one.behind);
 
 async function route(routing: Routing, expected: readonly string[] = []): Promise<void> {
   await call("POST", "/v1/commands", SetRouting.of("shop", { routing }));
@@ -48,7 +48,7 @@ const answers = (agent: Agent | false = false) =>
 
 function signalAgent(name: string, signal: "SIGSTOP" | "SIGCONT"): void {
   const target = operator.instances("agent-instances").find((one) => one.name === name)?.process;
-  expect(target != null && signalProcess(target, signal)).toBe(true);
+  process.kill(target?.pid ?? NaN, signal);
 }
 
 describe("entrances", () => {

@@ -11,8 +11,11 @@ import { renderTable, type Column } from "../shell/table.ts";
 
 export const noEntrance = "no node is an entrance; to make one: aether entrance open NODE";
 
-export const withEntrances = (call: Invocation, shell: Shell, use: (connection: Connection) => Promise<number>): Promise<number> =>
-  withFeature("entrances", call, shell, use, 4);
+export const withEntrances = (
+  call: Invocation,
+  shell: Shell,
+  use: (connection: Connection) => Promise<number>,
+): Promise<number> => withFeature("entrances", call, shell, use, 4);
 
 export const readEntrances = (api: Api) =>
   api.call<{ readonly index: number; readonly entrances: readonly EntranceShown[] }>("GET", apiPaths.entrances.list);

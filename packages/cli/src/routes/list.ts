@@ -21,7 +21,11 @@ const columns: readonly Column<Row>[] = [
   { title: "INSTANCES", cell: ({ sides }) => lines(sides.map(({ instances }) => String(instances.length))), right: true },
   { title: "WAITS FOR", cell: ({ behind }) => behind.join(",") || "-", long: "cut" },
   { title: "REVISION", cell: ({ revision }) => String(revision), right: true, wide: true },
-  { title: "RULES", cell: ({ rules }) => lines(rules.map(({ by, name, value, side }) => `${by} ${name}=${value}: ${side}`)), wide: true },
+  {
+    title: "RULES",
+    cell: ({ rules }) => lines(rules.map(({ by, name, value, side }) => `${by} ${name}=${value}: ${side}`)),
+    wide: true,
+  },
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
 ];
 

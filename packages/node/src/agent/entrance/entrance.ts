@@ -118,15 +118,19 @@ export class Entrance implements Work {
       return null;
     }
     if (this.#applied === null || clock.now() >= this.#applied.againAt || !isDeepStrictEqual(this.#applied.table, table)) {
-      // A second attempt begins by reading what the proxy has, which costs no connection.
-      const faults = await proxy.apply(table).catch(() => proxy.apply(table));
+      const faults = await this.#twice(() => proxy.apply(table));
       this.#applied = { table, faults, againAt: faults.length > 0 ? clock.now() + retryMs.max : Infinity };
     }
     // Only now: a lease must not prolong a table that is older than the view that came with it.
     if (orders.leaseUntil > 0) proxy.renew(until);
-    const draining = await this.#drain(table.routings).catch(() => this.#drain(table.routings));
+    const draining = await this.#twice(() => this.#drain(table.routings));
     this.#failure = null;
     return draining;
+  }
+
+  /** A second attempt begins by reading what the proxy has. Unlike a restart it costs no connection. */
+  #twice<T>(attempt: () => Promise<T>): Promise<T> {
+    return attempt().catch((error: Error) => (this.#p.proxy.running() === null ? Promise.reject(error) : attempt()));
   }
 
   #tableOf(view: View, { closing: _closing, opened: _opened, ...settings }: EntranceView): ProxyTable {

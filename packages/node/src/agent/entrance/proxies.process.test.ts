@@ -21,7 +21,10 @@ import { bucketOf, digestOf } from "./visitors.ts";
 
 const noHaproxy = await haproxyObstacle();
 
-for (const proxy of proxyKinds) describe.skipIf(proxy === "haproxy" && noHaproxy !== null)(proxy, () => { stories(proxy); });
+for (const proxy of proxyKinds)
+  describe.skipIf(proxy === "haproxy" && noHaproxy !== null)(proxy, () => {
+    stories(proxy);
+  });
 
 function stories(proxy: (typeof proxyKinds)[number]): void {
   const stage = new Stage();

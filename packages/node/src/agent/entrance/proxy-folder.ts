@@ -38,6 +38,9 @@ export class ProxyFolder {
   runs = (group: GroupName): boolean => isAlive(this.leaderOf(group));
   lastWordsOf = (group: GroupName): string => lastWords(this.read(`${group}.log`));
 
+  /** The folder is in memory, and HAProxy writes a line for each change of a server. */
+  emptyLog = (group: GroupName): void => writeFileSync(this.pathOf(`${group}.log`), "");
+
   write(name: string, text: string): void {
     const draft = join(makeRunFolder(this.#place), "draft");
     writeFileSync(draft, text, { mode: 0o600 });

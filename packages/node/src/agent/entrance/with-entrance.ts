@@ -1,13 +1,12 @@
 /** Adds the entrance to a node's work. Its code is loaded when the node first is one. */
+import { decodeText } from "@aether/core/text/decode-text";
+import type { NodeWorkOptions } from "../node-work.ts";
 import { reasonOf } from "../work/record.ts";
 import type { Orders, Work } from "../ports.ts";
 import type { Entrance } from "./entrance.ts";
-import type { EntrancePorts } from "./ports.ts";
 import { ProxyFolder } from "./proxy-folder.ts";
 
-export interface EntranceOptions extends Omit<EntrancePorts, "proxy"> {
-  readonly dataDir: string;
-}
+type EntranceOptions = Pick<NodeWorkOptions, "node" | "folder" | "clock" | "log" | "address" | "fetchSecrets" | "onChange">;
 
 /** As `aetherd agent --proxy`, it runs the built-in proxy. */
 export const proxyFlag = "--proxy";
@@ -24,7 +23,7 @@ export class WithEntrance implements Work {
   constructor(work: Work, o: EntranceOptions) {
     this.#work = work;
     this.#o = o;
-    this.#folder = new ProxyFolder(o.dataDir);
+    this.#folder = new ProxyFolder(o.folder.path);
     this.#hadProxy = this.#folder.exists;
   }
 
@@ -58,7 +57,13 @@ export class WithEntrance implements Work {
   async #load(): Promise<void> {
     const [{ Entrance }, { GuardedProxy }] = await Promise.all([import("./entrance.ts"), import("./guarded-proxy.ts")]);
     const builtin = [process.execPath, process.argv[1] ?? "", "agent", proxyFlag];
-    this.#entrance = new Entrance({ ...this.#o, proxy: new GuardedProxy(this.#folder, builtin) });
+    const readSecret = async (path: string): Promise<string> => {
+      const [found = { fault: "this agent fetches no secrets" }] = (await this.#o.fetchSecrets?.([path])) ?? [];
+      if ("fault" in found) throw new Error(found.fault);
+      const decoded = decodeText(Buffer.from(found.value, "base64"));
+      return "text" in decoded ? decoded.text : "";
+    };
+    this.#entrance = new Entrance({ ...this.#o, readSecret, proxy: new GuardedProxy(this.#folder, builtin) });
     if (this.#orders !== undefined) this.#entrance.obey(this.#orders);
   }
 }

@@ -52,7 +52,6 @@ const shared = `  balance roundrobin
   timeout client-fin ${ms.silence}`;
 
 const head = (): string => `global
-  quiet
   noreuseport
   fd-hard-limit 131072
   ssl-default-bind-options ssl-min-ver TLSv1.2

@@ -72,6 +72,7 @@ export class Haproxy implements ProxyProgram {
     this.#state = null;
     await this.#api.run(commands);
     this.#state = next;
+    this.#folder.emptyLog("proxy");
     this.#applied = { layout, sides: new Set(sideKeys(table.routings)) };
     return [...faults, ...(await this.#certificates.apply(table.certificates))];
   }
@@ -134,8 +135,6 @@ export class Haproxy implements ProxyProgram {
     table: ProxyTable,
   ): Promise<{ readonly frame: Frame; readonly layout: Layout; readonly faults: readonly string[] }> {
     const pools = this.#pools.assign(table);
-    const layout = layoutOf(table, this.#pools.bySide);
-    for (const [name, server] of layout.servers) this.#pools.servers.set(name, server);
     const [tcpPorts, faults] = [new Array<number>(), new Array<string>()];
     for (const route of Object.values(table.routings).flatMap(({ routes }) => routes)) {
       if (isHttp(route)) continue;
@@ -143,6 +142,8 @@ export class Haproxy implements ProxyProgram {
       if (fault === null) tcpPorts.push(route.port);
       else faults.push(fault);
     }
+    const layout = layoutOf(table, this.#pools.bySide, tcpPorts);
+    for (const [name, server] of layout.servers) this.#pools.servers.set(name, server);
     return { frame: { pools, tcpPorts: tcpPorts.toSorted((a, b) => a - b) }, layout, faults };
   }
 

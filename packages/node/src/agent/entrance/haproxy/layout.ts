@@ -31,7 +31,11 @@ export interface Layout {
 export const sideKey = (routing: string, side: string): string => `${routing} ${side}`;
 
 /** `pools`: by {@link sideKey}. */
-export function layoutOf({ routings, challenges }: ProxyTable, pools: ReadonlyMap<string, number>): Layout {
+export function layoutOf(
+  { routings, challenges }: ProxyTable,
+  pools: ReadonlyMap<string, number>,
+  tcpPorts: readonly number[],
+): Layout {
   const servers = new Map<string, Server>();
   const maps = { rules: new Map<string, string>(), routes: new Map<string, string>(), ports: new Map<string, string>() };
   for (const [id, routing] of Object.entries(routings)) {
@@ -44,12 +48,12 @@ export function layoutOf({ routings, challenges }: ProxyTable, pools: ReadonlyMa
     }
     const row = rowOf(routing, poolOf, maps.rules);
     for (const route of routing.routes) {
-      if (!isHttp(route)) maps.ports.set(String(route.port), row);
-      else
+      if (isHttp(route))
         maps.routes.set(
           `${route.host === anyHost ? "" : hex(route.host)}:${hex(route.path === "/" ? "/" : `${route.path}/`)}`,
           row,
         );
+      else if (tcpPorts.includes(route.port)) maps.ports.set(String(route.port), row);
     }
   }
   const answers = Object.entries(challenges).map(
