@@ -8,6 +8,8 @@ install();
 run("the build", [".ci/build.ts"]);
 run("the bootstrap", ["packages/cli/dist/aether.js", "cluster", "bootstrap", "--config", file]);
 run("the status", ["packages/cli/dist/aether.js", "cluster", "status"]);
+console.log("\nThe traffic of services comes in here:\n");
+run("opening the entrances", ["packages/cli/dist/aether.js", "entrance", "open", "--all"]);
 
 console.log(`
 This is a real cluster: three nodes, each member and agent, mutual TLS, a replicated log on disk. To type aether in this terminal:

@@ -19,6 +19,7 @@ import { operatorCommands } from "./operator/commands.ts";
 import { rebalanceCommand } from "./rebalance/commands.ts";
 import { secretCommands } from "./secret/commands.ts";
 import { serviceCommands } from "./service/commands.ts";
+import { routeCommands, routeGroups } from "./routes/commands.ts";
 import { settingCommands } from "./settings/commands.ts";
 import type { CommandSpec, Group } from "./shell/command.ts";
 import { tableAndJson } from "./shell/flags.ts";
@@ -34,6 +35,7 @@ export const groups: readonly Group[] = [
   { path: ["workload"], summary: "Processes, containers and virtual machines that the cluster runs" },
   { path: ["auction"], summary: "Who bid what for a workload" },
   { path: ["volume"], summary: "Data that outlives instances" },
+  ...routeGroups,
   { path: ["pool"], summary: "Sets of nodes, and the rules of their auctions" },
   { path: ["tenant"], summary: "Who shares the cluster, and how much each may use" },
   { path: ["context"], summary: "Which cluster the commands talk to" },
@@ -114,6 +116,7 @@ export const commands: readonly CommandSpec[] = [
   ...workloadCommands,
   rebalanceCommand,
   ...volumeCommands,
+  ...routeCommands,
   ...tenancyCommands,
   ...cloudCommands,
   ...contextCommands,

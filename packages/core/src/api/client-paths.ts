@@ -198,6 +198,14 @@ export const apiPaths = {
     revoke: (id: string) => `/v1/logins/${encode(id)}/revoke`,
     logout: "/v1/logout",
   },
+  entrances: {
+    list: "/v1/entrances",
+    open: (node: string) => `/v1/entrances/${encode(node)}`,
+    close: (node: string) => `/v1/entrances/${encode(node)}`,
+  },
+  routings: {
+    list: "/v1/routings",
+  },
   applications: {
     deploy: (name: string) => `/v1/applications/${encode(name)}`,
     list: "/v1/app-services",

@@ -4,11 +4,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { agentLevel } from "@aether/core/agent-protocol/endpoint";
 import { bidTopic, type Announcement } from "@aether/core/bid/protocol";
 import { probeTopic, type Probe } from "@aether/core/service/probe";
+import { trafficTopic } from "@aether/core/routing/counters";
 import { Agent } from "./agent.ts";
 import { ArtifactCache } from "./artifact-cache.ts";
 import { bootClock } from "./boot-clock.ts";
 import { serveControl, type AgentStatus, type ControlRequest } from "./control.ts";
 import { dialStream, makeDial } from "./dial.ts";
+import { WithEntrance } from "./entrance/with-entrance.ts";
 import type { AgentFolder } from "./folder.ts";
 import { AgentFault, type AgentHost } from "./host.ts";
 import { joinCluster } from "./join-cluster.ts";
@@ -17,7 +19,7 @@ import type { JoinRefusal } from "./join.ts";
 import { isSignedBy } from "./keys.ts";
 import { answerLog } from "./log-topic.ts";
 import { answerProbe } from "./names/probe.ts";
-import { NodeWork } from "./node-work.ts";
+import { NodeWork, type NodeWorkOptions } from "./node-work.ts";
 import type { AgentIdentity, AgentPorts, Ending, View } from "./ports.ts";
 import { addressTowards } from "./resources/addresses.ts";
 import { endWork } from "./resources/end-work.ts";
@@ -98,19 +100,21 @@ export class AgentProcess {
     const view = await this.#storedView();
     // Without an id each start counts as a boot. That only delays the first lease.
     const boot = this.#sampler.boot === "unknown" ? randomUUID() : this.#sampler.boot;
-    const [work] = await Promise.all([this.#openWork(identity.name, key, boot, () => agent), this.#sampler.start()]);
+    const options = this.#workOptions(identity.name, key, boot, () => agent);
+    const [work] = await Promise.all([NodeWork.open(options), this.#sampler.start()]);
     if (signal.aborted) return work.close().then(() => "stopped");
     const ended = Promise.withResolvers<Outcome>();
     signal.addEventListener("abort", () => ended.resolve("stopped"));
     const dial = makeDial(key);
     const streams = new AgentStreams(work);
+    const entrance = new WithEntrance(work, options);
     let saving = Promise.resolve();
     const ports: AgentPorts = {
       version,
       log,
       level: agentLevel,
       boot,
-      work,
+      work: entrance,
       clock: this.#clock,
       random: Math.random,
       dial,
@@ -122,6 +126,7 @@ export class AgentProcess {
         ["log", (body) => answerLog(readLog, body)],
         ["stream", (body) => streams.answer(body, (path) => dialStream(dial, agent.session.member ?? "", agent.access, path))],
         [probeTopic, (body) => answerProbe(body as Probe)],
+        [trafficTopic, (body) => entrance.traffic(body)],
         [bidTopic, (body, withinMs) => work.bid(body as Announcement, withinMs)],
       ]),
       onEnd: ended.resolve,
@@ -136,7 +141,7 @@ export class AgentProcess {
     await streams.stop();
     // A node that has left or is revoked gives its workloads their grace.
     while (!signal.aborted && work.observe().running.length > 0) await sleep(50);
-    await work.close();
+    await Promise.all([work.close(), entrance.close()]);
     this.stop();
     // No write may outlast the lock.
     await saving.catch(() => undefined);
@@ -144,9 +149,9 @@ export class AgentProcess {
   }
 
   /** `agent` is first called after the first orders. */
-  #openWork(node: string, key: string, boot: string, agent: () => Agent): Promise<NodeWork> {
+  #workOptions(node: string, key: string, boot: string, agent: () => Agent): NodeWorkOptions {
     const { log, workloadHost, watchdog, upstreams } = this.#host;
-    return NodeWork.open({
+    return {
       node,
       key,
       boot,
@@ -160,7 +165,7 @@ export class AgentProcess {
       address: async () => workloadHost ?? addressTowards([agent().session.member ?? [], agent().access.addresses].flat()),
       sensors: () => this.#sampler.sensors,
       onChange: () => agent().report(),
-    });
+    };
   }
 
   /** A session's first view follows a read barrier, so it is never older than one that was lost. */

@@ -5,6 +5,7 @@ import { isIP } from "node:net";
 import { parseArgs } from "node:util";
 import { memberRegistryVariable, watchMember } from "@aether/cloud/local/member-watch";
 import { decodeText } from "@aether/core/text/decode-text";
+import { proxyFlag } from "../agent/entrance/with-entrance.ts";
 import { systemFolder, type AgentFolder } from "../agent/folder.ts";
 import { AgentFault } from "../agent/host.ts";
 import { checkedAddresses, checkedName, checkedToken, type JoinSettings } from "../agent/join-settings.ts";
@@ -55,6 +56,7 @@ Exit codes:
 export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv): Promise<ExitCode> {
   try {
     if (args.includes("--help") || args.includes("-h")) process.stdout.write(usage);
+    else if (args[0] === proxyFlag) await (await import("../agent/entrance/builtin/server.ts")).serveBuiltinProxy();
     else {
       const folder = agentFolder(folderOf(args, env));
       if (!args.includes("--stop-workloads")) return await runAgent(folder, env);

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { DeadmanProcess } from "../deadman/deadman-process.ts";
+import { ProxyFolder } from "../entrance/proxy-folder.ts";
 import type { AgentFolder } from "../folder.ts";
 import { endService } from "../runtime/cgroups.ts";
 import { Runtimes } from "../runtime/list.ts";
@@ -24,6 +25,7 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
     await runtime.stop(task, Math.min(task.template.stop.graceMs, graceMsMax[how]));
     if (how !== "halt") await runtime.remove(task);
   };
+  await new ProxyFolder(folder.path).clear();
   const { records } = await store.load(kill);
   const ends = records.map((record) => end(record));
   await Promise.allSettled(ends);
