@@ -1,13 +1,14 @@
 /** The files of a context, read and judged: a member that refuses a certificate hangs up without saying why. */
 import { addLine, loginIdOf } from "@aether/core/operator/person";
 import { createPrivateKey, type X509Certificate } from "node:crypto";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { isValidAt, validityOf } from "@aether/node/identity/validity";
 import { certificateOf, personOf, readPerson, type Person } from "../identity/person.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";
 import type { Context } from "./contexts.ts";
+import { followRotation } from "./follow-rotation.ts";
 import { NoAccess, type Credentials } from "./https-api.ts";
 
 /** Throws a Failure that names the file that is missing or damaged, or the date that is wrong. */
@@ -29,7 +30,35 @@ export async function readCredentials(context: Context): Promise<Credentials> {
   if (!isKeyOf(own, key)) throw damaged(context.key, "the key of its certificate");
   const check = (): void => (person === null ? undefined : checkDates(person, root, Date.now()));
   check();
-  return { clusterId: context.cluster.id, ca, certificate, key, check };
+  const files = { ca: rereading(context.ca, ca), certificate: rereading(context.certificate, certificate, key) };
+  const credentials: Credentials = {
+    clusterId: context.cluster.id,
+    get ca() {
+      return files.ca();
+    },
+    get certificate() {
+      return files.certificate();
+    },
+    key,
+    check,
+    follow: followRotation(context, () => credentials),
+  };
+  return credentials;
+}
+
+/** A command may outlive a rotation. What is not a certificate, or is for another key, is passed over. */
+function rereading(path: string, first: string, key?: string): () => string {
+  let last = first;
+  return () => {
+    try {
+      const text = readFileSync(path, "utf8");
+      const certificate = text === last ? null : certificateOf(text);
+      if (certificate !== null && (key === undefined || isKeyOf(certificate, key))) last = text;
+    } catch {
+      // The context was removed meanwhile.
+    }
+    return last;
+  };
 }
 
 /** Throws {@link NoAccess} unless both certificates are valid at `now`. */

@@ -6,6 +6,7 @@ import { errnoOf, readIfThere } from "@aether/cloud/local/durable-file";
 import { replaceReferences, type ReferenceSources } from "@aether/core/config/references";
 import type { Journal } from "../home/journal.ts";
 import { secretsFolder, type ClusterFolder } from "../home/home.ts";
+import { adoptRotatedSecret } from "./rotated-secret.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 import { textOf, unreadable } from "../shell/text-file.ts";
@@ -30,7 +31,7 @@ export function sourcesOf(shell: Pick<Shell, "env" | "home">): ReferenceSources 
 
 /** Null when the folder has none. */
 export async function keptSecret(folder: ClusterFolder): Promise<Redacted | null> {
-  const text = await readIfThere(folder.secret);
+  const text = (await adoptRotatedSecret(folder)) ?? (await readIfThere(folder.secret));
   if (text === null) return null;
   if (text.trim() !== "") return redact(text.trim());
   throw new Failure(exit.failed, `the cluster secret in ${folder.secret} is gone: the file is empty`, "restore it from a copy");

@@ -3,6 +3,7 @@ import { personDays } from "@aether/core/operator/person";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { readIfThere, writeDurably } from "@aether/cloud/local/durable-file";
+import { casIn, issuerIn } from "@aether/node/identity/ca-bundle";
 import { caKeyFile, deriveCa, deriveCaKey, type ClusterCa } from "@aether/node/identity/cluster-ca";
 import { reissue } from "@aether/node/identity/reissue";
 import { isValidAt, validityOf } from "@aether/node/identity/validity";
@@ -50,16 +51,19 @@ export async function openAuthority(folder: string, clusterId: string, clusterNa
   else if (publicKey(readCertificate(known, path)) !== publicKey(ca.certificate)) {
     throw new Failure(
       exit.rejected,
-      `the cluster secret is not the one that ${clusterName} was made with (its CA in ${path} has another key)`,
-      "give the original secret, or destroy the cluster and bootstrap anew",
+      `the cluster secret is not the one that ${clusterName} was made with, or rotated to (its CA in ${path} has another key)`,
+      "give the original secret, or the newest after a rotation; or destroy the cluster and bootstrap anew",
     );
   }
-  return { clusterId, folder, ca, caKey: deriveCaKey(secret, clusterName), caFile: path };
+  const trusted = known ?? ca.certificate;
+  return { clusterId, folder, ca: { ...ca, trusted }, caKey: deriveCaKey(secret, clusterName), caFile: path };
 }
 
-/** Whether the certificate of a cluster's CA (PEM) is computed from this secret. */
-export const isSecretOf = async (ca: string, clusterName: string, secret: string): Promise<boolean> =>
-  publicKey(ca) === publicKey((await deriveCa(secret, clusterName)).certificate);
+/** Whether one of a cluster's CAs (PEM) is computed from this secret. */
+export const isSecretOf = async (ca: string, clusterName: string, secret: string): Promise<boolean> => {
+  const derived = publicKey((await deriveCa(secret, clusterName)).certificate);
+  return casIn(ca).some((one) => publicKey(one.toString()) === derived);
+};
 
 /** The text, when it is a certificate. */
 function readCertificate(text: string, path: string): string {
@@ -120,7 +124,7 @@ function isOurs(certificate: string, key: string, authority: Authority): boolean
   try {
     const parsed = new X509Certificate(certificate);
     const ours = parsed.subjectAltName?.includes(`aether://${authority.clusterId}/`) === true;
-    const signed = parsed.verify(new X509Certificate(authority.ca.certificate).publicKey);
+    const signed = issuerIn(casIn(authority.ca.trusted ?? authority.ca.certificate), parsed) !== undefined;
     return ours && signed && parsed.checkPrivateKey(createPrivateKey(key));
   } catch {
     return false;

@@ -5,12 +5,13 @@
  * The certificate library costs a tenth of a second to load, and only whoever issues needs it; it is therefore loaded
  * when a CA is opened and not with this file.
  */
-import { createECDH, createPrivateKey, createPublicKey, hkdfSync, randomBytes, webcrypto, X509Certificate } from "node:crypto";
+import { createECDH, createPrivateKey, createPublicKey, hkdfSync, randomBytes, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
 import { dirname, join } from "node:path";
 import { domainsFault } from "@aether/cloud/certificates/issuer";
 import type { Role } from "@aether/core/kernel/event";
 import type { JsonGeneralName } from "@peculiar/x509";
+import { casIn } from "./ca-bundle.ts";
 import { identityUri, isClusterId, isNameOf, issueUri } from "./certificate-identity.ts";
 import { sign } from "./signing.ts";
 
@@ -37,6 +38,8 @@ export interface IssueRequest {
 export interface ClusterCa {
   /** PEM. Differs from one derivation to the next in its signature only: key, subject and serial are always the same. */
   readonly certificate: string;
+  /** PEM of all CAs whose certificates it may issue again, where there is more than itself. */
+  readonly trusted?: string;
   /** Throws a RangeError on a name, host, cluster id or validity that no certificate may carry. */
   issue(request: IssueRequest): Promise<IssuedCertificate>;
   /** The same for a holder whose private key nobody else has. `publicKey`: PEM (SPKI) of a P-256 key; resolves with the certificate's PEM. */
@@ -93,10 +96,12 @@ export async function deriveCa(secret: string, clusterName: string): Promise<Clu
   return caOfKey(caKey, clusterName, endLine(own.toString("pem")));
 }
 
-/** The CA from its key and certificate, both PEM. Throws a RangeError when they do not belong together. */
-export async function caOfKey(caKey: string, clusterName: string, certificate: string): Promise<ClusterCa> {
-  if (!new X509Certificate(certificate).checkPrivateKey(createPrivateKey(caKey)))
-    throw new RangeError(`the secret or key is not that of the CA of ${clusterName}`);
+/** The CA from its key and the certificates that are trusted, all PEM. Throws a RangeError when the key belongs to none of them. */
+export async function caOfKey(caKey: string, clusterName: string, trusted: string): Promise<ClusterCa> {
+  const cas = casIn(trusted);
+  const own = cas.find((ca) => ca.checkPrivateKey(createPrivateKey(caKey)));
+  if (own === undefined) throw new RangeError(`the secret or key is not that of the CA of ${clusterName}`);
+  const certificates = cas.length === 1 ? { certificate: trusted } : { certificate: own.toString(), trusted };
   const { x509, keys, subject } = await loadSigner(caKey, clusterName);
   const noCa = new x509.BasicConstraintsExtension(false, undefined, true);
   const keyUsage = new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true);
@@ -134,7 +139,7 @@ export async function caOfKey(caKey: string, clusterName: string, certificate: s
     withFreshKey(edgeLeaf(domains, days));
   const certify = async (request: IssueRequest, publicKey: string): Promise<string> =>
     certifyLeaf(principalLeaf(request), await importPublic(publicKey));
-  return { certificate, issue, certify, issueEdge, sign: (statement) => sign(caKey, Buffer.from(statement)) };
+  return { ...certificates, issue, certify, issueEdge, sign: (statement) => sign(caKey, Buffer.from(statement)) };
 }
 
 /** 48 bytes reduced into 1..n-1: 128 bits more than the curve's order leave no measurable bias. */

@@ -2,35 +2,43 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { writeDurably } from "@aether/cloud/local/durable-file";
-import type { NodeFile } from "@aether/core/config/node-file";
+import type { RotationRow } from "@aether/core/rotation/state";
 import { isRefusal, readIdentity } from "./certificate-identity.ts";
-import { caKeyFile, caOfKey, deriveCaKey, type ClusterCa } from "./cluster-ca.ts";
+import type { ClusterCa } from "./cluster-ca.ts";
+import { MemberTrust, pathOf, type NextKey, type TrustConfiguration as Configuration } from "./member-trust.ts";
+import { OpenConnections } from "./open-connections.ts";
 import { reissue } from "./reissue.ts";
 import type { TlsMaterial } from "./tls.ts";
 import { validityOf } from "./validity.ts";
 
-type Configuration = Pick<NodeFile, "cluster" | "node" | "tls" | "fleet">;
 type Log = Record<"info" | "warn", (event: string, fields: Record<string, string>) => void>;
 
-/** `certificate` changes; the CA and the key do not. */
+/** `certificate` changes, and in a rotation `ca`; the key does not. */
 export class MemberCertificate implements TlsMaterial {
-  readonly ca: string;
+  readonly connections = new OpenConnections(() => this.ca);
   readonly key: string;
   certificate: string;
   /** Why the last renewal failed; null when none did. */
   fault: string | null = null;
   readonly #configuration: Configuration;
   readonly #log: Log;
+  readonly #trust: MemberTrust;
+  readonly #onSwitch = new Set<() => void>();
+  #turn: Promise<unknown> = Promise.resolve();
   /** The file as it was last read or written. */
   #onFile: string;
   #checking: Promise<void> | null = null;
 
   constructor(material: TlsMaterial, configuration: Configuration, log: Log) {
-    this.ca = material.ca;
+    this.#trust = new MemberTrust(material.ca, configuration);
     this.key = material.key;
     this.certificate = this.#onFile = material.certificate;
     this.#configuration = configuration;
     this.#log = log;
+  }
+
+  get ca(): string {
+    return this.#trust.ca;
   }
 
   /** When it ends, Unix milliseconds. */
@@ -40,27 +48,72 @@ export class MemberCertificate implements TlsMaterial {
 
   /** Never rejects: a failure is kept in {@link fault}, and logged once. */
   check(): Promise<void> {
-    return (this.#checking ??= this.#check().finally(() => (this.#checking = null)));
+    return (this.#checking ??= this.#inTurn(() => this.#check()).finally(() => (this.#checking = null)));
   }
 
-  /** The CA, from the cluster secret or else from the key beside the CA's certificate. Rejects with why this member cannot sign. */
-  async authority(): Promise<ClusterCa> {
-    return caOfKey((await this.caKeys())[0], this.#configuration.cluster.name, this.ca);
+  /** The CA that signs, or the one of this member's own certificate. Rejects with why this member cannot sign. */
+  authority(duty: "signs" | "shows" = "signs"): Promise<ClusterCa> {
+    return this.#trust.authority(duty);
   }
 
-  /** The CA's private keys, the one that seals secrets first. */
-  async caKeys(): Promise<readonly [string, ...string[]]> {
-    const { cluster, fleet, tls } = this.#configuration;
-    const [secretFile, caFile] = [pathOf(fleet?.clusterSecret), pathOf(tls.ca)];
-    const file = secretFile ?? (caFile === null ? null : caKeyFile(caFile));
-    if (file === null) throw new Error("its configuration names no fleet.clusterSecret");
-    const text = await readFile(file, "utf8");
-    return [secretFile === null ? text : deriveCaKey(text.replace(/\r?\n$/, ""), cluster.name)];
+  /** The private keys of its CAs, the signing one first. Rejects like {@link authority}. */
+  caKeys(): Promise<readonly string[]> {
+    return this.#trust.keys();
+  }
+
+  get authorityVersion(): unknown {
+    return this.#trust.version;
+  }
+
+  get nextKey(): NextKey | null {
+    return this.#trust.nextKey;
+  }
+
+  get unfitToRotate(): string | null {
+    return this.#trust.unfit;
+  }
+
+  /** See {@link MemberTrust.accept}. */
+  accept(row: RotationRow, key: NextKey): Promise<void> {
+    return this.#inTurn(() => this.#trust.accept(row, key));
+  }
+
+  /** See {@link MemberTrust.follow}. The certificate of the CA that it then shows is on disk. */
+  follow(row: RotationRow): Promise<boolean> {
+    return this.#inTurn(async () => {
+      const isInPhase = await this.#trust.follow(row);
+      if (isInPhase) await this.#switch();
+      return isInPhase;
+    });
+  }
+
+  /** Calls back when the member has switched to another CA and secret. Returns the unsubscriber. */
+  onSwitch(switched: () => void): () => void {
+    this.#onSwitch.add(switched);
+    return () => void this.#onSwitch.delete(switched);
+  }
+
+  #inTurn<A>(work: () => Promise<A>): Promise<A> {
+    const done = this.#turn.then(work);
+    this.#turn = done.catch(() => undefined);
+    return done;
+  }
+
+  async #switch(): Promise<void> {
+    const current = new X509Certificate(this.certificate);
+    const path = pathOf(this.#configuration.tls.certificate);
+    if (path === null || this.nextKey === null || current.verify(new X509Certificate(this.ca).publicKey)) return;
+    const certificate = await reissue(await this.authority("shows"), current);
+    await writeDurably(path, certificate);
+    this.#use((this.#onFile = certificate), "certificate-switched");
+    for (const switched of this.#onSwitch) switched();
   }
 
   async #check(): Promise<void> {
     const path = pathOf(this.#configuration.tls.certificate);
     try {
+      await this.#trust.load();
+      await this.#switch();
       if (path !== null) await this.#reload(path);
       await this.#renew(path);
       this.fault = null;
@@ -83,7 +136,7 @@ export class MemberCertificate implements TlsMaterial {
   async #renew(path: string | null): Promise<void> {
     const current = new X509Certificate(this.certificate);
     if (validityOf(current, Date.now()) === "sound") return;
-    this.#use(await reissue(await this.authority(), current), "certificate-renewed");
+    this.#use(await reissue(await this.authority("shows"), current), "certificate-renewed");
     if (path === null) return;
     // A file that cannot be written costs one more renewal at the next start.
     await writeDurably(path, this.certificate).then(
@@ -112,5 +165,3 @@ export class MemberCertificate implements TlsMaterial {
     }
   }
 }
-
-const pathOf = (reference = ""): string | null => (reference.startsWith("file:") ? reference.slice("file:".length) : null);

@@ -1,5 +1,6 @@
 /** Signatures of members over bytes that outlive the connection, e.g. checkpoints of the audit chain. ECDSA P-256, SHA-256. */
 import { createPrivateKey, sign as signBytes, verify as verifyBytes, X509Certificate } from "node:crypto";
+import { casIn } from "./ca-bundle.ts";
 import { isRefusal, readIdentity, type PeerIdentity } from "./certificate-identity.ts";
 
 export type SignatureVerdict =
@@ -12,15 +13,15 @@ export function sign(privateKeyPem: string, bytes: Uint8Array): string {
 }
 
 /**
- * Whether a member of the CA's cluster signed these bytes. Dates are not judged: a signature stays good after its
+ * Whether a member of the cluster of these CAs signed these bytes. Dates are not judged: a signature stays good after its
  * certificate's end. Total over junk: whatever is not a certificate or a signature is a verdict, never an exception.
  */
 export function verify(certificatePem: string, caPem: string, bytes: Uint8Array, signature: string): SignatureVerdict {
   const certificate = parseCertificate(certificatePem);
-  const ca = parseCertificate(caPem);
-  if (certificate === null || ca === null)
-    return no("badCertificate", `the ${ca === null ? "CA" : "signer's"} certificate cannot be read`);
-  if (!ca.ca || !certificate.checkIssued(ca) || !certificate.verify(ca.publicKey)) {
+  const cas = parseCas(caPem);
+  if (certificate === null || cas === null)
+    return no("badCertificate", `the ${cas === null ? "CA" : "signer's"} certificate cannot be read`);
+  if (!cas.some((ca) => certificate.checkIssued(ca) && certificate.verify(ca.publicKey))) {
     return no("foreignCa", "the signer's certificate was not issued by this CA");
   }
   const signer = readIdentity(certificate, null, () => false, null);
@@ -37,6 +38,14 @@ const no = (why: "badCertificate" | "foreignCa" | "notMember" | "badSignature", 
   why,
   detail,
 });
+
+function parseCas(pem: string): readonly X509Certificate[] | null {
+  try {
+    return parseCertificate(pem) === null ? null : casIn(pem);
+  } catch {
+    return null;
+  }
+}
 
 function parseCertificate(pem: string): X509Certificate | null {
   try {

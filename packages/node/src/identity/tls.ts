@@ -17,6 +17,8 @@ export interface TlsMaterial {
   readonly ca: string;
   readonly certificate: string;
   readonly key: string;
+  /** Of a member: its servers add each connection that they accept. */
+  readonly connections?: { add(socket: TLSSocket): void };
 }
 
 export interface ServerTlsOptions {
@@ -69,15 +71,15 @@ export function serverTls(m: TlsMaterial): ServerTlsOptions {
 /**
  * Options for `tls.connect`, `https.request`, ws and undici's `connect`. The handshake fails with {@link ServerRefused}
  * unless the server is of this cluster and role. Make them once and use them for many connections: the PEM texts are
- * parsed here, and again when `m.certificate` has changed.
+ * parsed here, and again when `m.certificate` or `m.ca` has changed.
  */
 export function clientTls(m: TlsMaterial, expected: ExpectedServer): ClientTlsOptions {
-  const parse = (cert: string) => ({ cert, context: createSecureContext({ ca: m.ca, cert, key: m.key, minVersion: "TLSv1.3" }) });
-  let parsed = parse(m.certificate);
+  const parse = () => createSecureContext({ cert: m.certificate, ca: m.ca, key: m.key, minVersion: "TLSv1.3" });
+  const hasChanged = watchMaterial(m);
+  let context = parse();
   return {
     get secureContext() {
-      if (parsed.cert !== m.certificate) parsed = parse(m.certificate);
-      return parsed.context;
+      return hasChanged() ? (context = parse()) : context;
     },
     minVersion: "TLSv1.3",
     rejectUnauthorized: true,
@@ -86,6 +88,16 @@ export function clientTls(m: TlsMaterial, expected: ExpectedServer): ClientTlsOp
       const refusal = judgeServer(new X509Certificate(certificate.raw), expected);
       return refusal === null ? undefined : new ServerRefused(refusal);
     },
+  };
+}
+
+/** Returns a function that says whether the certificate or the CAs have changed since it was last called. */
+export function watchMaterial(m: TlsMaterial): () => boolean {
+  let { certificate, ca } = m;
+  return () => {
+    const before = { certificate, ca };
+    ({ certificate, ca } = m);
+    return certificate !== before.certificate || ca !== before.ca;
   };
 }
 

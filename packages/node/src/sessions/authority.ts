@@ -22,20 +22,27 @@ export function agentKeyOf(key: KeyObject): AgentKey {
 
 const isP256 = (key: KeyObject): boolean => key.asymmetricKeyDetails?.namedCurve === "prime256v1";
 
-/** Opens the CA at the first use, and again after a failure. */
-export function keepAuthority(clusterId: string, open: () => Promise<ClusterCa>): () => Promise<Authority> {
+/** Opens the CA at the first use, and again after a failure or when `version` has changed. */
+export function keepAuthority(
+  clusterId: string,
+  open: () => Promise<ClusterCa>,
+  version: () => unknown = () => 0,
+): () => Promise<Authority> {
   let kept: Promise<Authority> | null = null;
+  let keptVersion: unknown;
   const authorityOf = (ca: ClusterCa): Authority => ({
-    ca: ca.certificate,
+    ca: ca.trusted ?? ca.certificate,
     readRequest,
     certify: (name, publicKey) => ca.certify({ clusterId, role: "agent", name, hosts: [], days: certificateDays }, publicKey),
     sign: async (statement) => ca.sign(statement),
   });
-  return () =>
-    (kept ??= open().then(authorityOf, (error: Error) => {
+  return () => {
+    if (keptVersion !== version()) [kept, keptVersion] = [null, version()];
+    return (kept ??= open().then(authorityOf, (error: Error) => {
       kept = null;
       throw new Error(`this member cannot sign certificates: ${error.message}`);
     }));
+  };
 }
 
 async function readRequest(pem: string): Promise<AgentKey | null> {

@@ -1,0 +1,58 @@
+/** The new secret on this computer: where it comes from, where it is kept, and what its owner has to do with it. */
+import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { readIfThere } from "@aether/cloud/local/durable-file";
+import type { RotationShown } from "@aether/core/rotation/routes";
+import { secretFault, secretHint } from "@aether/core/rotation/transitions";
+import { clusterFolder } from "../home/home.ts";
+import { readJournal } from "../home/journal.ts";
+import { adoptRotatedSecret, keepRotatedSecret, rotatedSecretFile, rotatedSecretName } from "../identity/rotated-secret.ts";
+import { usage } from "../shell/failure.ts";
+import { homePath, readTextFile } from "../shell/text-file.ts";
+
+export async function readGivenSecret(path: string): Promise<string> {
+  const secret = (await readTextFile(homePath(path), { what: "the new secret", bytesMax: 16 * 1024 })).trim();
+  const fault = secretFault(secret);
+  if (fault !== null) throw usage(fault, secretHint);
+  return secret;
+}
+
+/** It is on disk before any member hears of it. One that was given is not copied, unless the cluster's folder holds the old one. */
+export async function prepareSecret(
+  home: string,
+  cluster: string,
+  given: string | undefined,
+): Promise<{ readonly secret: string; readonly file: string | null }> {
+  const secret = given ?? randomBytes(32).toString("base64url");
+  const isKept = given === undefined || existsSync(clusterFolder(home, cluster).secret);
+  return { secret, file: isKept ? await keepRotatedSecret(home, cluster, secret) : null };
+}
+
+/** The secret of this rotation, if it was made here. */
+export const findNewSecret = async (home: string, cluster: string, { next }: RotationShown): Promise<string | undefined> =>
+  (await readIfThere(rotatedSecretFile(home, cluster, next.pin)))?.trim();
+
+/** Completes the cluster's folder after a rotation. `file`: where the new secret is. `notes`: what is left to do. */
+export async function settleSecret(
+  home: string,
+  cluster: string,
+  { previous, next }: RotationShown,
+): Promise<{ readonly file: string | null; readonly notes: readonly string[] }> {
+  const folder = clusterFolder(home, cluster);
+  await adoptRotatedSecret(folder);
+  const [file, oldFile] = [rotatedSecretFile(home, cluster, next.pin), rotatedSecretFile(home, cluster, previous.pin)];
+  const journal = await readJournal(folder.journal);
+  const { security } = (journal?.configuration ?? {}) as { readonly security?: { readonly cluster_secret?: string } };
+  const isHere = existsSync(file);
+  const reference = isHere ? `, or write "\${secrets:${rotatedSecretName(cluster, next.pin)}}" there` : "";
+  const notes = [
+    ...(isHere ? [`the new secret is in ${file}: keep a copy elsewhere`] : []),
+    ...(journal === null ? ["the computer that made the cluster needs the new secret to make members"] : []),
+    ...(journal === null || security?.cluster_secret !== undefined || !existsSync(folder.secret)
+      ? [`put the new secret where security.cluster_secret in the cluster file points${reference}`]
+      : []),
+    `secrets in earlier backups open only with the old one${existsSync(oldFile) ? `, which is in ${oldFile}` : ": keep it"}`,
+    "join tokens from before no longer work",
+  ];
+  return { file: isHere ? file : null, notes };
+}

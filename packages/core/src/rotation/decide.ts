@@ -1,0 +1,69 @@
+/** The rules of a rotation: it advances on receipts alone. */
+import { reject, type DecideContext, type Decision } from "../kernel/command.ts";
+import type { World } from "../kernel/world.ts";
+import { actorRefusal } from "../operator/decide.ts";
+import * as commands from "./commands.ts";
+import * as events from "./events.ts";
+import { holdersOf, isHeld } from "./holders.ts";
+import { hasReceipt, lastRotation, overlapUntil, runningRotation } from "./state.ts";
+import { rotationTransitions } from "./transitions.ts";
+
+const nothing: Decision = { events: [] };
+const statusHint = "see: aether cluster rotate-secret --status";
+const noneRuns = reject("conflict", "no rotation of the cluster secret is running", statusHint);
+
+function decideStart(world: World, command: typeof commands.StartRotation.Type, context: DecideContext): Decision {
+  const { id, previous, previousKeyId, next, overlapMs } = command;
+  const running = runningRotation(world);
+  if (running?.next.pin === next.pin) return nothing;
+  if (running !== undefined) return reject("conflict", `${running.by} is rotating to another secret`, statusHint);
+  if ([previous, ...(lastRotation(world)?.retired ?? [])].some(({ pin }) => pin === next.pin))
+    return reject("conflict", "the cluster has, or once had, this secret", "give another one, or none to have one generated");
+  return (
+    actorRefusal(world, context) ?? { events: [events.RotationStarted.of(id, { previous, previousKeyId, next, overlapMs })] }
+  );
+}
+
+function decideEndOverlap(world: World, { id }: typeof commands.EndRotationOverlap.Type, { actor, at }: DecideContext): Decision {
+  const row = runningRotation(world);
+  const ended = { events: [events.RotationOverlapEnded.of(id, {})] };
+  if (actor.role === "member") return row !== undefined && at >= (overlapUntil(row) ?? Infinity) ? ended : nothing;
+  if (row === undefined) return noneRuns;
+  return row.overlapEnded && row.by === actor.name ? nothing : ended;
+}
+
+function decideAdvance(world: World, command: typeof commands.AdvanceRotation.Type, { at }: DecideContext): Decision {
+  const row = runningRotation(world);
+  const phase = rotationTransitions[command.from].advance;
+  if (row?.number !== command.number || row.phase !== command.from || phase === undefined || isHeld(world, row, at))
+    return nothing;
+  const ids = Array.from(holdersOf(world, row, at), ({ kind, name }) => `${kind}:${name}`);
+  const leftBehind = { count: ids.length, ids: ids.slice(0, events.namedMax) };
+  return { events: [events.RotationAdvanced.of(command.id, { phase, ...(ids.length > 0 && { leftBehind }) })] };
+}
+
+function decideAbort(world: World, { id }: typeof commands.AbortRotation.Type): Decision {
+  const row = runningRotation(world);
+  if (row === undefined) return noneRuns;
+  if (rotationTransitions[row.phase].abort !== undefined) return { events: [events.RotationAborted.of(id, {})] };
+  const hint = "let it finish; if the new secret is unfit, rotate again afterwards";
+  return reject("conflict", "the rotation cannot be aborted any more: the new CA signs certificates already", hint);
+}
+
+/** A late receipt changes nothing. */
+function decideReceipt(world: World, command: typeof commands.RecordRotationReceipt.Type): Decision {
+  const { id, number, phase, incarnation } = command;
+  const row = runningRotation(world);
+  if (row?.number !== number || row.phase !== phase || hasReceipt(world, row, id, incarnation)) return nothing;
+  if (phase !== "reissuing" && !id.startsWith("member:")) return nothing;
+  return { events: [events.RotationReceiptRecorded.of(id, { number, phase, incarnation })] };
+}
+
+export const rotationRules = [
+  commands.StartRotation.decidedBy(decideStart),
+  commands.EndRotationOverlap.decidedBy(decideEndOverlap),
+  commands.AdvanceRotation.decidedBy(decideAdvance),
+  commands.AbortRotation.decidedBy(decideAbort),
+];
+
+export const receiptRules = [commands.RecordRotationReceipt.decidedBy(decideReceipt)];
