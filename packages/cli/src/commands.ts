@@ -23,6 +23,7 @@ import { routeCommands, routeGroups } from "./routes/commands.ts";
 import { settingCommands } from "./settings/commands.ts";
 import type { CommandSpec, Group } from "./shell/command.ts";
 import { tableAndJson } from "./shell/flags.ts";
+import { rotateSecretCommand } from "./rotation/commands.ts";
 import { tenancyCommands } from "./tenancy/commands.ts";
 import { upgradeCommands } from "./upgrade/commands.ts";
 import { volumeCommands } from "./volume/commands.ts";
@@ -113,6 +114,7 @@ export const commands: readonly CommandSpec[] = [
   ...clusterCommands,
   ...upgradeCommands,
   ...deployCommands,
+  rotateSecretCommand,
   ...workloadCommands,
   rebalanceCommand,
   ...volumeCommands,

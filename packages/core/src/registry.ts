@@ -20,6 +20,7 @@ import { node } from "./node/node.ts";
 import { operator } from "./operator/operator.ts";
 import { restorationNouns } from "./restoration/restoration.ts";
 import { routing } from "./routing/routing.ts";
+import { rotation, rotationReceipt } from "./rotation/rotation.ts";
 import { pool } from "./pool/pool.ts";
 import { power } from "./power/power.ts";
 import { auction, placement, volume, workload } from "./scheduler/nouns.ts";
@@ -42,6 +43,8 @@ const nouns: readonly Noun[] = [
   instanceCondition,
   operator,
   upgrade,
+  rotation,
+  rotationReceipt,
   access,
   agentToken,
   agent,

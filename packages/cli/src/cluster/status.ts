@@ -1,6 +1,8 @@
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { FenceShown } from "@aether/core/fence/shapes";
 import { dutyWord } from "@aether/core/node/transitions";
+import type { RotationShown } from "@aether/core/rotation/routes";
+import { isRunning } from "@aether/core/rotation/transitions";
 import { renderAgents } from "./agents-text.ts";
 import { renderBackups, type BackupsView } from "./backups-text.ts";
 import { renderFleet } from "../cloud/fleet-text.ts";
@@ -9,6 +11,8 @@ import { allItems } from "../context/list-items.ts";
 import { fencesRoute } from "../fence/api.ts";
 import { renderFences } from "../fence/text.ts";
 import { orNull } from "../placement/read.ts";
+import { findRotation } from "../rotation/read.ts";
+import { renderRunningRotation } from "../rotation/text.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { clearScreen } from "../shell/screen.ts";
@@ -39,6 +43,7 @@ export const run: Run = async (call, shell) => {
 export type StatusView = ClusterView & {
   readonly backup: BackupsView | null;
   readonly upgrade?: UpgradeStatus | null;
+  readonly rotation?: RotationShown;
   readonly expiring?: readonly Expiring[];
   readonly workloads?: WorkloadCounts;
   readonly fences?: readonly FenceShown[];
@@ -60,12 +65,13 @@ async function look(call: Invocation, shell: Shell): Promise<StatusView> {
     );
   const connection = await connectContext(context);
   try {
-    const [upgrade, seen, backup, workloads, fences] = await Promise.all([
+    const [upgrade, seen, backup, workloads, fences, rotation] = await Promise.all([
       readUpgrade(connection.api, "stale"),
       viewCluster(connection, shell.home),
       backupsOf(connection),
       countWorkloads(connection.api, askMs),
       orNull(allItems(connection.api, fencesRoute, { stale: true, timeoutMs: askMs })),
+      findRotation(connection.api, askMs),
     ]);
     // Members that were starting a moment ago may be there by now.
     const view =
@@ -81,6 +87,7 @@ async function look(call: Invocation, shell: Shell): Promise<StatusView> {
       ...view,
       backup,
       upgrade: upgradeStatus(view, upgrade),
+      ...(rotation !== null && isRunning(rotation.phase) && { rotation }),
       ...(workloads && { workloads }),
       ...(fences !== null && fences.items.length > 0 && { fences: fences.items }),
       ...(promotions.length > 0 && { promotions }),
@@ -158,6 +165,7 @@ export function renderStatus(view: StatusView, shell: Pick<Shell, "paint" | "col
     `${renderPromotions(view.promotions ?? [], paint)}\n`,
     view.fleet === null || view.fleet === undefined ? "" : renderFleet(view.fleet, Date.now(), paint),
     renderUpgrade(view.upgrade ?? null),
+    renderRunningRotation(view.rotation),
     renderNotes(view, paint),
     renderExpiring(view.expiring ?? [], paint),
     renderTable(columns(view, paint), view.members, wide, shell.columns),

@@ -24,7 +24,10 @@ export interface ParsedAccess {
   readonly endpoints: readonly string[];
   readonly cluster: string;
   readonly person: Person;
+  /** The one that signed the person's certificate. */
   readonly ca: X509Certificate;
+  /** PEM of all: there are two while the cluster secret is rotated. */
+  readonly cas: string;
   readonly key: string;
 }
 
@@ -53,10 +56,11 @@ export function parseAccess(text: string, source: string): ParsedAccess {
   if (certificates.length === 0) throw wrong("is no access file: it holds no certificate");
   if (certificates.includes(null)) throw wrong("is damaged: a certificate in it cannot be read");
   if (keys.length > 1) throw wrong(`holds ${keys.length} private keys, not one`);
-  const ca = certificates.find((one) => one?.ca === true) ?? null;
+  const cas = certificates.flatMap((one) => (one?.ca === true ? [one] : []));
   const person = personOf(certificates.find((one) => one?.ca === false)?.toString() ?? "");
   if (person === null) throw wrong("holds no certificate of an operator or viewer");
-  if (ca === null) throw wrong("is incomplete: the certificate of the CA is missing");
+  const ca = cas.find((one) => isSigned(person.certificate, one)) ?? cas[0];
+  if (ca === undefined) throw wrong("is incomplete: the certificate of the CA is missing");
   if (keys[0] === undefined) throw wrong("is incomplete: the private key is missing");
   const cluster = /^O=(.*)$/m.exec(ca.subject)?.[1] ?? "";
   if (!clusterName.pattern.test(cluster) || !isSigned(person.certificate, ca))
@@ -66,7 +70,7 @@ export function parseAccess(text: string, source: string): ParsedAccess {
   const endpoints = [...new Set([...text.matchAll(/\bendpoint:[\s>]*([^\s<]+)/gi)].map(([, endpoint = ""]) => endpoint))];
   const bad = endpoints.find((endpoint) => parseAddress(endpoint) === null);
   if (bad !== undefined) throw wrong(`names the endpoint ${JSON.stringify(bad.slice(0, 80))}, which is not HOST:PORT`);
-  return { endpoints, cluster, person, ca, key };
+  return { endpoints, cluster, person, ca, cas: cas.filter((one) => one.subject === ca.subject).join(""), key };
 }
 
 /** The bytes of each block, once: a reply may quote the file again. */

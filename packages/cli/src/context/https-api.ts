@@ -1,6 +1,7 @@
 /** The {@link Api} over the HTTP client that programs use: what is a value there, a refusal or silence, ends a command here. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Rejection } from "@aether/core/kernel/command";
+import { authoritiesHeader } from "@aether/core/rotation/transitions";
 import { openHttpClient, type HttpAnswer, type HttpClient } from "@aether/node/client/http-client";
 import { clientTls, type TlsMaterial } from "@aether/node/identity/tls";
 import { exit, Failure, refused } from "../shell/failure.ts";
@@ -10,6 +11,8 @@ export interface Credentials extends TlsMaterial {
   readonly clusterId: string;
   /** Throws when the certificate is not valid now: a feed may outlive it. */
   readonly check?: () => void;
+  /** Gets the CAs that a member has announced, and takes them over if they are new. Never rejects. */
+  readonly follow?: (announced: string, endpoint: string) => Promise<void>;
 }
 
 /** This context's certificate is expired or revoked. That says nothing about the members, and waiting does not help. */
@@ -27,23 +30,38 @@ export const isOutage = (error: unknown): error is Failure =>
 export const isOutOfDate = (message: string): boolean => /\bCERT_(?:HAS_EXPIRED|NOT_YET_VALID)\b/.test(message);
 export const outOfDateHint = "compare the clocks; if they agree, the member's log says why it did not renew";
 
+/** Whether this computer does not know the CA of a member's certificate. */
+const isOfOtherCa = (message: string): boolean => /\b(?:SELF_SIGNED_CERT_IN_CHAIN|CERT_SIGNATURE_FAILURE)\b/.test(message);
+const otherCaHint =
+  "the members have another CA than this context, as after a rotation of the cluster secret: ask an operator for a new access file";
+
 /** Asks the endpoints in order until one answers; the one that did is asked first the next time. */
 export function openHttpsApi(endpoints: readonly string[], credentials: Credentials): Api {
   if (endpoints.length === 0) throw new Failure(exit.failed, "the context names no endpoint", "give one: --endpoint HOST:PORT");
-  const client = openHttpClient({ endpoints, tls: clientTls(credentials, { clusterId: credentials.clusterId }) });
+  let following: Promise<void> | undefined;
+  const client = openHttpClient({
+    endpoints,
+    tls: clientTls(credentials, { clusterId: credentials.clusterId }),
+    onHeaders: ({ [authoritiesHeader]: announced }, endpoint) => {
+      if (typeof announced === "string") following = credentials.follow?.(announced, endpoint);
+    },
+  });
   return {
     call: async <A>(method: Method, path: string, options = {}) => {
       const answer = await callUntilTaken(client, method, path, options);
+      await following;
       if (!answer.ok) throw failureOf(answer.rejection, "reason" in answer.problem);
       return answer.body as A;
     },
     bytes: async (path, options) => {
       const answer = await client.bytes(path, options);
+      await following;
       if (!answer.ok) throw failureOf(answer.rejection, "reason" in answer.problem);
       return answer.bytes;
     },
     lines: async ({ onLine, ...call }) => {
       const ended = await client.lines({ ...call, onLine: (line) => onLine(line as unknown as EntryAnswer) });
+      await following;
       if (ended === null) return;
       credentials.check?.();
       throw failureOf(ended, ended.reason !== "not_ready");
@@ -77,6 +95,7 @@ function failureOf(rejection: Rejection, fromServer: boolean): Failure {
   if (fromServer)
     return rejection.reason === "unauthenticated" ? new NoAccess(rejection.message, rejection.hint) : refused(rejection);
   if (isOutOfDate(rejection.message)) return refused({ ...rejection, hint: outOfDateHint });
+  if (isOfOtherCa(rejection.message)) return refused({ ...rejection, hint: otherCaHint });
   if (rejection.reason === "unauthenticated" || allHungUp(rejection.message)) {
     const hint = "they listen and hang up: is this context's certificate of this cluster, and still valid? aether context list";
     return refused({ reason: "unauthenticated", message: rejection.message, hint });

@@ -31,7 +31,7 @@ export const run: Run = async (call, shell) => {
     cluster: { id: person.clusterId, name: access.cluster },
     endpoints,
   };
-  await writeDurably(context.ca, access.ca.toString());
+  await writeDurably(context.ca, access.cas);
   await writeDurably(context.key, access.key, 0o600);
   await writeDurably(context.certificate, person.certificate.toString());
   await saveContext(shell.home, context, true);

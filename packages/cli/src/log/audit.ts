@@ -2,6 +2,7 @@ import { readFile } from "node:fs/promises";
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { Api, AuditAnswer, ClusterAnswer, MemberAnswer, NodesAnswer } from "../context/api.ts";
 import { connect, type Connection } from "../context/connection.ts";
+import { findRotation, retiredCas } from "../rotation/read.ts";
 import type { Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { follow } from "../shell/progress.ts";
@@ -20,7 +21,8 @@ export const run: Run = async (call, shell) => {
   const from = call.integer("from") ?? Math.max(1, head.first);
   if (from > to) throw new Failure(exit.usage, `nothing lies from ${from} to ${to}`, `${head.node} has applied ${head.applied}`);
   const { recoveries } = await api.call<Partial<ClusterAnswer>>("GET", `${apiPaths.cluster.get}?consistency=stale`);
-  const proof = new ChainProof(connection.context.cluster.id, await readFile(connection.context.ca, "utf8"), recoveries);
+  const retired = retiredCas(await findRotation(api));
+  const proof = new ChainProof(connection.context.cluster.id, await readFile(connection.context.ca, "utf8"), recoveries, retired);
   const progress = follow(shell);
   const wrong = await addPages(api, proof, from, to, (text) => progress.say(text));
   progress.end();

@@ -130,6 +130,14 @@ describe("the proof of a log", () => {
     }
   });
 
+  it("takes a retired CA's signatures up to the entry that retired it, and no later ones", async () => {
+    const { certificate } = await deriveCa("a secret of someone else", "proof");
+    const log = signedLog(foreign);
+    const disproof = (upTo: number) =>
+      new ChainProof(clusterId, ca, [], [{ certificate, upTo }]).add(page(log, digests(log), 1, 7));
+    expect([disproof(7), disproof(6)?.index]).toEqual([null, 7]);
+  });
+
   describe("of a cluster that was recovered", () => {
     const newId = "f".repeat(32);
     const recoveredFrom = (log: readonly Written[], chain = digests(log).at(-1) ?? ""): readonly Written[] => {

@@ -40,11 +40,18 @@ interface Checkpoint {
 /** A cluster that lost its quorum for good, and the last entry that was its own. */
 export type Predecessor = Pick<Recovery, "clusterId" | "upTo">;
 
+/** A CA that a rotation has replaced. Its members' signatures count in entries up to `upTo`. */
+export interface RetiredCa {
+  readonly certificate: string;
+  readonly upTo: number;
+}
+
 /** Feed it pages in order; it holds one digest for each entry that a later checkpoint may name, at most `rememberedMax`. */
 export class ChainProof {
   private readonly clusterId: string;
   private readonly caPem: string;
   private readonly before: readonly Predecessor[];
+  private readonly retired: readonly RetiredCa[];
   private readonly digests = new Map<number, string>();
   private head: Uint8Array | null = null;
   private from = 0;
@@ -55,7 +62,8 @@ export class ChainProof {
   private foreign = 0;
 
   /** `before`: the clusters that this one was recovered from, oldest first. */
-  constructor(clusterId: string, caPem: string, before: readonly Predecessor[] = []) {
+  constructor(clusterId: string, caPem: string, before: readonly Predecessor[] = [], retired: readonly RetiredCa[] = []) {
+    this.retired = retired;
     this.clusterId = clusterId;
     this.caPem = caPem;
     this.before = before;
@@ -127,7 +135,8 @@ export class ChainProof {
       state: c.state,
       signer: c.signer,
     });
-    const verdict = verify(c.certificate, this.caPem, statement, c.signature);
+    const cas = [this.caPem, ...this.retired.filter(({ upTo }) => at <= upTo).map(({ certificate }) => certificate)];
+    const verdict = verify(c.certificate, cas.join("\n"), statement, c.signature);
     // A cluster that is no more may have had another secret, and so another CA: its word counts for nothing, but is no fraud.
     if (!verdict.ok && verdict.why === "foreignCa" && past !== undefined) {
       this.foreign += 1;

@@ -14,6 +14,7 @@ import { withoutUnsetKeys } from "@aether/core/config/backup-settings";
 import { parseAddress } from "@aether/core/kernel/address";
 import { endWorkIn } from "@aether/node/configuration/agent-folder";
 import { deriveCa } from "@aether/node/identity/cluster-ca";
+import { adoptRotatedSecret } from "../identity/rotated-secret.ts";
 import { edgeIssuer } from "@aether/node/identity/edge-issuer";
 import { readJournal, type Journal, type JournalNode } from "../home/journal.ts";
 import { caFile, pairOf } from "../identity/pki.ts";
@@ -65,7 +66,7 @@ async function retireVolumes(dataDir: string, retired: string): Promise<void> {
 /** Signs with the CA of the secret that is kept in the cluster's folder; nothing is read before it is asked. */
 const keptIssuer = (name: string, folder: ClusterFolder): CertificateIssuer =>
   edgeIssuer(async () => {
-    const secret = await readIfThere(folder.secret);
+    const secret = (await adoptRotatedSecret(folder)) ?? (await readIfThere(folder.secret));
     if (secret !== null) return deriveCa(secret.trim(), name);
     return { why: `there is no cluster secret in ${folder.secret}, so no cluster CA to sign a certificate; import one instead` };
   });

@@ -68,6 +68,14 @@ export const apiPaths = {
     upload: "/v1/member/bundle",
     download: (id: string) => `/v1/member/releases/${encode(id)}`,
   },
+  rotation: {
+    get: "/v1/rotation",
+    start: "/v1/rotation",
+    finish: "/v1/rotation/finish",
+    abort: "/v1/rotation/abort",
+    certificate: "/v1/rotation/certificate",
+    key: "/v1/rotation/key",
+  },
   access: {
     logs: (name: string) => `/v1/workloads/${encode(name)}/logs`,
     exec: (name: string) => `/v1/workloads/${encode(name)}/exec`,

@@ -6,13 +6,13 @@
  * Over node's own https, which a short-lived program has loaded in a tenth of the time that undici takes.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
-import { Agent, request } from "node:https";
+import { request, type Agent } from "node:https";
 import { parseAddress } from "@aether/core/kernel/address";
 import { reasons, reject, type Reason, type Rejection } from "@aether/core/kernel/command";
 import { bodyOf, parseJson, textOf } from "./answer-body.ts";
 import { isEndpoint } from "./endpoint.ts";
 import { readFeed, type FeedSource, type LinesCall } from "./feed-reader.ts";
-import { ServerRefused, type ClientTlsOptions } from "../identity/tls.ts";
+import { ServerRefused, tlsAgent, type ClientTlsOptions } from "../identity/tls.ts";
 
 export interface HttpClientOptions {
   /** "host:port" of members, "[v6]:port" too. The one that answered last is asked first. RangeError on what is none. */
@@ -20,6 +20,8 @@ export interface HttpClientOptions {
   readonly tls: ClientTlsOptions;
   /** For one member's answer, from when the request has a connection of its own. Default 10 s. */
   readonly timeoutMs?: number;
+  /** Told of every answer, also of a refusal or a feed. Must not throw. */
+  readonly onHeaders?: (headers: IncomingHttpHeaders, endpoint: string) => void;
 }
 
 export interface HttpCall {
@@ -66,9 +68,9 @@ const elsewhereStatuses: ReadonlySet<number | undefined> = new Set([410, 429, 50
 export function openHttpClient(o: HttpClientOptions): HttpClient {
   const wrong = o.endpoints.find((endpoint) => !isEndpoint(endpoint));
   if (o.endpoints.length === 0 || wrong !== undefined) throw new RangeError(`not "host:port": ${wrong ?? "no endpoint at all"}`);
-  const agent = new Agent({ ...o.tls, keepAlive: true, maxSockets: 8, maxCachedSessions: 0 });
+  const agent = tlsAgent(o.tls, 8);
   /** A feed may never give its connection back, so no call waits behind one. */
-  const feedAgent = new Agent({ ...o.tls, keepAlive: true, maxCachedSessions: 0 });
+  const feedAgent = tlsAgent(o.tls, Infinity);
   let order = [...o.endpoints];
   let closed = false;
   const firstAnswer = async (through: Agent, method: string, path: string, call: HttpCall): Promise<Reached | Refused> => {
@@ -79,6 +81,7 @@ export function openHttpClient(o: HttpClientOptions): HttpClient {
       const attempt = await ask(through, endpoint, method, path, call, call.timeoutMs ?? o.timeoutMs ?? 10_000);
       if (attempt.a === "answer") {
         const reached = { message: attempt.message, endpoint };
+        o.onHeaders?.(attempt.message.headers, endpoint);
         if (elsewhereStatuses.has(attempt.message.statusCode)) {
           declined = await refusalOf(reached);
           if (through === feedAgent || isRestarting(declined.rejection)) continue;

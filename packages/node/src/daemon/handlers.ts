@@ -16,6 +16,7 @@ import { memberHandlers, restartAfterAnswer, type MemberParts } from "../server/
 import { operatorHandlers } from "../server/operator-handlers.ts";
 import { powerHandlers } from "../server/power-handlers.ts";
 import { secretHandlers } from "../server/secret-handlers.ts";
+import { rotationHandlers } from "../server/rotation-handlers.ts";
 import { raftHandlers, streamHandlers } from "../server/socket-handlers.ts";
 import { readinessHandler, statusHandlers, type StatusParts } from "../server/status-handlers.ts";
 import { upgradeHandlers, type UpgradeParts } from "../server/upgrade-handlers.ts";
@@ -39,6 +40,7 @@ export const daemonHandlers = (): Handler<Aetherd>[] => [
   ...whileRunning([...agentHandlers, ...auctionHandlers, ...deploymentHandlers], (s) => ({ ...s.operations, agents: s.agents })),
   ...whileRunning(powerHandlers, (s) => ({ ...s.operations, openSwitch: s.openSwitch })),
   ...whileRunning(secretHandlers, (s) => ({ ...s.operations, secrets: s.secrets })),
+  ...whileRunning(rotationHandlers, (s, d) => ({ ...s.operations, tls: d.tls, rotation: s.rotation })),
   ...whileRunning(upgradeHandlers, upgradeParts),
   ...whileRunning(streamHandlers(), (s) => s.streams),
   ...whileRunning(accessHandlers(), (s) => s.access),

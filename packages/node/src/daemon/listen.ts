@@ -28,7 +28,10 @@ export async function serveRoutes(d: Aetherd): Promise<Pick<HttpsServer, "port" 
     clusterId: d.configuration.cluster.id,
     connections: ownConnections((facts) => d.log.warn("connections-full", { ...facts, next: fullHint })),
     onRefused: (what, identity, address) => d.refusals.note(what, identity, address),
-    onRequest: router.onRequest,
+    onRequest: (req, res, call) => {
+      if (d.phase.p === "running") d.phase.services.rotation.onRequest(req, res);
+      router.onRequest(req, res, call);
+    },
     onUpgrade: router.onUpgrade,
   });
   d.revocations.onChange = () => server.closeRefused();

@@ -30,6 +30,8 @@ import type { StreamDeps } from "../gateway/stream-session.ts";
 import { endpointController } from "../names/endpoint-controller.ts";
 import { LoginService } from "../login/service.ts";
 import { feedController } from "../names/feed-controller.ts";
+import { agentMoves } from "../rotation/agent-moves.ts";
+import { RotationService } from "../rotation/service.ts";
 import { AgentService } from "../sessions/service.ts";
 import { relayCopy } from "../replication/relay.ts";
 import { StreamService } from "../streams/service.ts";
@@ -47,6 +49,7 @@ export interface Services {
   readonly streams: StreamDeps;
   readonly agents: AgentService;
   readonly secrets: MemberSecrets;
+  readonly rotation: RotationService;
   readonly openSwitch: ControllerPorts["openSwitch"];
   /** Ends everything; first hands over leadership when asked to, within a limit. */
   stop(handingOver: boolean): Promise<void>;
@@ -66,7 +69,8 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   const backups = backupsOf(d, store, gateway);
   const artifacts = artifactsOf(d, store, gateway, backups);
   const switches = switchesOf(d, store);
-  const agents = agentsOf(d, member, gateway, artifacts, switches.secrets);
+  const rotation = rotationOf(d, member, gateway);
+  const agents = agentsOf(d, member, gateway, rotation, artifacts, switches.secrets);
   const access = accessOf(d, member, gateway, agents);
   const controllers = controllersOf(d, member, {
     ...switches,
@@ -85,6 +89,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     const handed = handingOver ? await handOver(driver, handOverMs) : "nothingToDo";
     if (handed !== "nothingToDo") d.log.info("handed-over", "to" in handed ? { to: handed.to } : { failed: handed.failed });
     agents.stop();
+    rotation.stop();
     unfollow();
     unfollowAddresses();
     access.stop();
@@ -100,6 +105,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     artifacts,
     agents,
     ...switches,
+    rotation,
     operations: {
       node: node.name,
       store,
@@ -113,18 +119,20 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
       },
     },
     access,
-    streams: {
-      node: node.name,
-      store,
-      gateway,
-      registry,
-      leader: () => leaderOf(d, store),
-      refusalOf: (actor) => d.revocations.refusalOfActor(actor),
-      onDenied: (what, caller) => d.refusals.note(what, `${caller.role}:${caller.name}`, ""),
-    },
+    streams: streamsOf(d, store, gateway),
     stop: (handingOver) => (stopped ??= stop(handingOver)),
   };
 }
+
+const streamsOf = (d: Aetherd, store: EventStore, gateway: Gateway): StreamDeps => ({
+  node: d.configuration.node.name,
+  store,
+  gateway,
+  registry,
+  leader: () => leaderOf(d, store),
+  refusalOf: (actor) => d.revocations.refusalOfActor(actor),
+  onDenied: (what, caller) => d.refusals.note(what, `${caller.role}:${caller.name}`, ""),
+});
 
 const switchesOf = ({ configuration, dialAt, clock, tls }: Aetherd, store: EventStore) =>
   makeSwitches({ configuration, store, dialAt, now: clock.now, caKeys: () => tls.caKeys() });
@@ -259,10 +267,17 @@ function accessOf(
   });
 }
 
+function rotationOf(d: Aetherd, { member, store }: RunningMember<PeerTransport>, gateway: Gateway): RotationService {
+  const { configuration, tls, http, log } = d;
+  const addressOf = (id: number) => d.dialAddressOf(store, id);
+  return new RotationService({ node: configuration.node.name, member, store, gateway, tls, http, log, addressOf });
+}
+
 function agentsOf(
   d: Aetherd,
   { member, store }: RunningMember<PeerTransport>,
   gateway: Gateway,
+  rotation: RotationService,
   artifacts: ArtifactService,
   secrets: MemberSecrets,
 ): AgentService {
@@ -274,6 +289,11 @@ function agentsOf(
     node: node.name,
     member,
     listen,
+    onConfirmed: agentMoves(
+      rotation,
+      () => store.world,
+      () => performance.now(),
+    ),
     serveArtifact: artifactsForAgents(artifacts, cluster.id),
     serveSecrets: secretsForAgents({ secrets, store, gateway, clusterId: cluster.id, clock: d.clock.now }),
     serveLogin: (request, response) => logins.serve(request, response),
@@ -319,7 +339,10 @@ function controllersOf(
       // The providers are loaded only by a leader in a cloud.
       connect: async (request) =>
         (await import("../fleet/connect.ts")).connectCloud({ ...request, configuration, settings, dialAt }),
-      onChange: (changed) => settings.onChange(changed),
+      onChange: (changed) => {
+        const stops = [settings.onChange(changed), d.tls.onSwitch(changed)];
+        return () => stops.forEach((stop) => stop());
+      },
     },
     own: () => d.releases.notes(),
     clock: d.clock,

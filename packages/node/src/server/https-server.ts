@@ -12,7 +12,7 @@ import type { Identity } from "@aether/core/kernel/event";
 import { tenantOf } from "@aether/core/kernel/tenancy";
 import type { PeerIdentity } from "../identity/certificate-identity.ts";
 import { guardServer, identityOf } from "../identity/guard.ts";
-import { serverTls, type TlsMaterial } from "../identity/tls.ts";
+import { serverTls, watchMaterial, type TlsMaterial } from "../identity/tls.ts";
 import { judge, type Matched } from "./route-policy.ts";
 import { ownConnections, type Connections } from "./connections.ts";
 import { refuseUpgrade, sendProblem } from "../http/problem.ts";
@@ -66,15 +66,13 @@ export async function openHttpsServer(options: HttpsServerOptions): Promise<Http
     keepAliveTimeout: idleTimeoutMs,
     connectionsCheckingInterval: 5_000,
   });
-  let { certificate } = o.tls;
-  server.prependListener("connection", () => {
-    if (certificate !== o.tls.certificate) server.setSecureContext(serverTls(o.tls));
-    certificate = o.tls.certificate;
-  });
+  const hasChanged = watchMaterial(o.tls);
+  server.prependListener("connection", () => hasChanged() && server.setSecureContext(serverTls(o.tls)));
   const sockets = new Set<TLSSocket>();
   server.on("secureConnection", (socket: TLSSocket) => {
     o.connections.greeted(socket, identityOf(socket).role);
     sockets.add(socket);
+    o.tls.connections?.add(socket);
     socket.once("close", () => sockets.delete(socket));
   });
   guardServer(server, {

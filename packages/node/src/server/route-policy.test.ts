@@ -24,7 +24,7 @@ describe("role × route", () => {
   it("gives a viewer nothing but reads, renewal and logout, an agent nothing but health, and peers' routes to members alone", () => {
     for (const route of allRoutes) {
       const may = `${route.method} ${route.path}: ${route.roles.join(" ")}`;
-      expect(may).not.toMatch(/^(PUT|POST|DELETE) (?!\/v1\/(?:certificate\/renew|logout):).*: .*viewer/);
+      expect(may).not.toMatch(/^(PUT|POST|DELETE) (?!\/v1\/(?:certificate\/renew|rotation\/certificate|logout):).*: .*viewer/);
       expect(may).not.toMatch(/^GET \/v1\/(?!health\/).*: .*agent/);
       expect(may).not.toMatch(/ \/v1\/peer\/.*: .*(operator|viewer|agent)/);
     }
@@ -48,13 +48,13 @@ describe("role × route", () => {
         })
         .join("; ");
     expect(open("viewer")).toBe(
-      "operators: renew; access: logs; artifacts: list get copies; workloads: list get volumes; tenants: list get; " +
+      "operators: renew; rotation: certificate; access: logs; artifacts: list get copies; workloads: list get volumes; tenants: list get; " +
         "volumeBackups: list get jobs job; services: list get; secrets: list get; logins: logout; " +
         "entrances: list; routings: list; " +
         "applications: list get; deployments: list get traffic; log: history auction",
     );
     expect(open("operator")).toBe(
-      "operators: renew; access: logs exec; artifacts: list get remove copies upload append; " +
+      "operators: renew; rotation: certificate; access: logs exec; artifacts: list get remove copies upload append; " +
         "workloads: list get declare stop start restart recover remove volumes promoteVolume deleteVolume; tenants: list get; " +
         "volumeBackups: list get request jobs job cancel; services: list get; secrets: list get set remove; logins: logout; " +
         "entrances: list; routings: list; " +

@@ -73,7 +73,7 @@ export const isOutdated = (p: SessionPorts, { clusterId, from, until }: AgentCer
 
 /** Call it only after a read barrier, for a certificate that the rows let in. */
 export async function renew(p: SessionPorts, link: Link, old: AgentCertificate): Promise<void> {
-  const authority = await p.authority();
+  const authority = await p.authority(old.clusterId === p.clusterId ? undefined : "shows");
   const certificate = await authority.certify(old.name, old.publicKey);
   const current = currentGeneration(p.store.world);
   if (old.clusterId === p.clusterId || current === undefined)

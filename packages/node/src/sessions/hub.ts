@@ -180,12 +180,20 @@ export class Hub {
   #confirm(session: Session, n: number, granted: boolean): void {
     const now = this.#p.clock.now();
     send(session.link, { t: "confirmed", n, lease: granted && session.holdsName, leaseMs, beatMs });
-    if (now < session.renewAt) return;
+    if (now >= session.renewAt) void this.#renew(session, now);
+    this.#p.onConfirmed?.(session, () => this.#renew(session, now));
+  }
+
+  async #renew(session: Session, now: number): Promise<boolean> {
     session.renewAt = now + renewAgainMs;
-    renew(this.#p, session.link, session.certificate).then(
-      () => (session.renewAt = now + 2 * thirdOfLifeMs),
-      (error: Error) => this.#p.log.warn("agent-not-renewed", { agent: session.name, why: error.message }),
-    );
+    try {
+      await renew(this.#p, session.link, session.certificate);
+      session.renewAt = now + 2 * thirdOfLifeMs;
+      return true;
+    } catch (error) {
+      this.#p.log.warn("agent-not-renewed", { agent: session.name, why: (error as Error).message });
+      return false;
+    }
   }
 
   #applied(changed: ReadonlySet<string> | null, index: number): void {

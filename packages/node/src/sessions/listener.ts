@@ -1,5 +1,4 @@
 /** A member's port for agents. Unlike the API's, it lets in a box without a certificate, or with an outdated one: the hub limits what they can do. */
-import { X509Certificate, type KeyObject } from "node:crypto";
 import { once } from "node:events";
 import { createServer as createHttpServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer, type Socket } from "node:net";
@@ -11,8 +10,9 @@ import { agentSecretsPath } from "@aether/core/secret/names";
 import { loginPath } from "@aether/core/login/protocol";
 import { systemClock } from "@aether/raft/driver/system-clock";
 import { WebSocketServer, type WebSocket } from "ws";
+import { caPin, casIn } from "../identity/ca-bundle.ts";
 import { isRefusal, readIdentity, type RefusalReason } from "../identity/certificate-identity.ts";
-import { serverTls, type TlsMaterial } from "../identity/tls.ts";
+import { serverTls, watchMaterial, type TlsMaterial } from "../identity/tls.ts";
 import { agentKeyOf } from "./authority.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
 import type { Hub } from "./hub.ts";
@@ -54,10 +54,9 @@ export async function listenForAgents(o: ListenerOptions): Promise<() => void> {
     makeUpgrader(o),
   );
   secure.on("tlsClientError", (_error, socket) => socket.destroy());
-  let { certificate } = o.tls;
+  const hasChanged = watchMaterial(o.tls);
   const queue = new HandshakeQueue<Socket>(systemClock, (raw) => {
-    if (certificate !== o.tls.certificate) secure.setSecureContext(serverTls(o.tls));
-    certificate = o.tls.certificate;
+    if (hasChanged()) secure.setSecureContext(serverTls(o.tls));
     if (!raw.destroyed) secure.emit("connection", raw);
   });
   const sockets = new Set<Socket>();
@@ -77,7 +76,8 @@ export async function listenForAgents(o: ListenerOptions): Promise<() => void> {
 
 /** From a TLS connection to a websocket at the hub. */
 function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
-  const caKey = new X509Certificate(o.tls.ca).publicKey;
+  const hasChanged = watchMaterial(o.tls);
+  let cas = casOf(o.tls);
   const websockets = new WebSocketServer({
     noServer: true,
     clientTracking: false,
@@ -118,11 +118,13 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
   return (socket) => {
     socket.on("error", () => socket.destroy());
     const address = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
-    const certificate = certificateOf(socket, caKey);
+    if (hasChanged()) cas = casOf(o.tls);
+    const certificate = certificateOf(socket, cas);
     if (typeof certificate === "string") {
       o.onRefused(`connect: ${certificate}`, "", address);
       return void socket.destroy();
     }
+    o.tls.connections?.add(socket);
     const timer = setTimeout(() => socket.destroy(), upgradeMs).unref();
     awaited.set(socket, (websocket) => {
       clearTimeout(timer);
@@ -136,11 +138,14 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
   };
 }
 
-function certificateOf(socket: TLSSocket, caKey: KeyObject): AgentCertificate | null | RefusalReason {
+const casOf = ({ ca }: TlsMaterial) => casIn(ca).map((one) => ({ key: one.publicKey, pin: caPin(one) }));
+
+function certificateOf(socket: TLSSocket, cas: ReturnType<typeof casOf>): AgentCertificate | null | RefusalReason {
   const shown = socket.getPeerX509Certificate();
   if (shown === undefined) return null;
   // OpenSSL names only one fault: "expired" does not say that the signature is good.
-  if (!socket.authorized && !shown.verify(caKey)) return "foreignCa";
+  const issuer = socket.authorized && cas.length === 1 ? cas[0] : cas.find(({ key }) => shown.verify(key));
+  if (issuer === undefined) return "foreignCa";
   const who = readIdentity(shown, null, () => false, null);
   if (isRefusal(who)) return who.refused;
   if (who.role !== "agent") return "wrongRole";
@@ -149,6 +154,7 @@ function certificateOf(socket: TLSSocket, caKey: KeyObject): AgentCertificate | 
     ...agentKeyOf(shown.publicKey),
     name,
     clusterId,
+    issuer: issuer.pin,
     from: shown.validFromDate.getTime(),
     until: shown.validToDate.getTime(),
   };

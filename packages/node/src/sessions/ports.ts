@@ -1,4 +1,5 @@
 /** What a member needs in order to serve agents. The daemon, the simulator and the bench differ only in these. */
+import type { Link } from "@aether/core/agent-protocol/frames";
 import type { Rejection } from "@aether/core/kernel/command";
 import type { Registry } from "@aether/core/kernel/registry";
 import type { Clock } from "@aether/raft/types";
@@ -18,6 +19,8 @@ export interface AgentCertificate extends AgentKey {
   readonly clusterId: string;
   readonly from: number;
   readonly until: number;
+  /** The pin of the CA that signed it. */
+  readonly issuer?: string;
 }
 
 export const certificateDays = 7;
@@ -46,6 +49,13 @@ export interface Confirmation {
   readonly withheld: readonly string[];
 }
 
+export interface ConfirmedSession {
+  readonly name: string;
+  readonly link: Link;
+  readonly certificate: AgentCertificate;
+  readonly fault: string | undefined;
+}
+
 export interface SessionPorts {
   readonly clusterId: string;
   /** {@link Heard.relay}. */
@@ -61,8 +71,10 @@ export interface SessionPorts {
   readonly node: string;
   /** Null when no leader confirmed it within a few seconds. */
   readonly tellLeader: (heard: Heard) => Promise<Confirmation | null>;
-  /** Rejects with why this member cannot sign. */
-  readonly authority: () => Promise<Authority>;
+  /** Rejects with why this member cannot sign. `shows`: the CA of its own certificate, which in a rotation more agents know. */
+  readonly authority: (duty?: "shows") => Promise<Authority>;
+  /** After each confirmation. `renew` sends a new certificate, and says whether it could. */
+  readonly onConfirmed?: (session: ConfirmedSession, renew: () => Promise<boolean>) => void;
   readonly timers: Clock;
   /** Cluster time, in Unix milliseconds. */
   readonly clock: { readonly now: () => number };

@@ -27,7 +27,7 @@ export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "tellLea
   readonly serveLogin?: ListenerOptions["serveLogin"];
   /** Of the member's API. */
   readonly listen: HostPort;
-  readonly tls: TlsMaterial & { authority(): Promise<ClusterCa> };
+  readonly tls: TlsMaterial & { authority(duty?: "shows"): Promise<ClusterCa>; readonly authorityVersion?: unknown };
   /** Where this member dials another. */
   readonly addressOf: (member: number) => string | undefined;
 }
@@ -61,14 +61,20 @@ export class AgentService {
       ask: makePeerHttp(tls, undefined, { connectionsMax: 32, replyBytesMax: repliesBytesMax }),
     };
     this.liveness = new Liveness(p);
-    const authority = keepAuthority(p.clusterId, () => p.tls.authority());
+    const keep = (duty?: "shows") =>
+      keepAuthority(
+        p.clusterId,
+        () => p.tls.authority(duty),
+        () => p.tls.authorityVersion,
+      );
+    const authorities = { signs: keep(), shows: keep("shows") };
     const gateway = { ...p.gateway, barrier: sharedBarrier(p.timers, (ms) => p.gateway.barrier(ms)) };
     this.hub = new Hub({
       ...p,
       gateway,
       relay: `${p.member}/${Date.now()}`,
       tellLeader: (heard) => this.#tellLeader(heard),
-      authority,
+      authority: (duty) => authorities[duty ?? "signs"](),
     });
     const listenIfNeeded = (): void => {
       if (p.store.world.get(generations, generationId) === undefined && providerOf(p.store.world) === undefined) return;
