@@ -66,8 +66,10 @@ export function backupPolicyOf(written: Written, cronOf: (written: string) => st
   const { keep_last: last, keep_hourly: hourly, keep_daily: daily } = written;
   const { keep_weekly: weekly, keep_monthly: monthly, keep_yearly: yearly } = written;
   const scheduleOf = (cron: string | undefined) => (cron === undefined ? undefined : { cron: cronOf(cron), timeZone });
+  const repository = { location: location ?? "", password, accessKey, secretKey, region, sshKey, hostKey };
   const policy = {
-    repository: location && { location, password, accessKey, secretKey, region, sshKey, hostKey },
+    // Keys without a location are a fault that the rules name.
+    repository: Object.values(repository).some(Boolean) ? repository : undefined,
     schedule: scheduleOf(written.schedule),
     snapshotSchedule: scheduleOf(written.snapshot_schedule),
     volumes,

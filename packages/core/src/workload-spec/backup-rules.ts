@@ -24,7 +24,9 @@ export function* backupFaults({ backup, template }: WorkloadSpec): Iterable<Spec
     if (words !== undefined && ((words[0] ?? "") === "" || words.join("").includes("\0")))
       yield fault(key, "a hook needs a command without NUL characters", "name a program");
   }
-  if (repository !== undefined) yield* credentialFaults(repository);
+  if (repository?.location === "")
+    yield fault("repository", "repository is missing", 'for example: repository = "/mnt/backups/web"');
+  else if (repository !== undefined) yield* credentialFaults(repository);
   else if (schedule !== undefined)
     yield fault("schedule", "backups need a repository", 'for example: repository = "/mnt/backups/web"');
 }

@@ -121,7 +121,8 @@ export class JobRunner {
     try {
       if (this.#record?.owesHook === true) await runAfterHook(job);
       delete job.outcome.fault;
-      if (job.signal.aborted && job.isResumed && job.order.task.kind === "backup")
+      // This also clears the drafts of an attempt that no other will follow.
+      if (job.signal.aborted && job.isResumed && !["verify", "list"].includes(job.order.task.kind))
         await (await job.driver()).deleteSnapshot(job.order.volume, backupSnapshot);
       job.signal.throwIfAborted();
       await this.#save({});

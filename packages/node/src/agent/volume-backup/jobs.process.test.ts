@@ -31,6 +31,7 @@ class Node {
   readonly location = join(this.folder, "repository");
   readonly secrets: Record<string, string> = { password };
   policy: BackupPolicy = { ...defaultBackupPolicy, repository: { location: this.location, password: "${secrets:password}" } };
+  driver = folderDriver(this.folder);
   isRunning = true;
   order: JobOrder | undefined;
   #jobs: VolumeJobs | undefined;
@@ -77,7 +78,7 @@ class Node {
       folder: new AgentFolder(this.folder, { writeDurably: fs.promises.writeFile } as unknown as AgentDisk),
       log: { info: () => undefined, warn: () => undefined },
       launcher: { locate: () => ({ cgroups: [], mark: "", pid: undefined, start: 0 }) },
-      driver: () => Promise.resolve(folderDriver(this.folder)),
+      driver: () => Promise.resolve(this.driver),
       tasks: () => (this.isRunning ? [task as Task] : []),
       exec: (_task, { command }) => execute({ command, environment: process.env, cwd: this.folder }),
       logFile: () => join(this.folder, "log"),
@@ -145,6 +146,27 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     node.isRunning = false;
     node.change({});
     expect([await node.end(), node.read(), listing()]).toEqual([{}, "first", before]);
+  });
+
+  it("a machine's device is read from a snapshot, and comes back as a device or as a file", async () => {
+    const node = new Node();
+    const [folders, device] = [node.driver, join(node.folder, "device")];
+    const calls: string[] = [];
+    const noted = (name: string) => () => Promise.resolve(void calls.push(name));
+    fs.writeFileSync(device, "blocks");
+    node.driver = {
+      has: () => Promise.resolve(true),
+      takeSnapshot: noted("take"),
+      deleteSnapshot: noted("delete"),
+      openSnapshot: () => Promise.resolve({ type: "device", path: device, close: noted("close") }),
+      replace: (...[, , type, fill]: Parameters<typeof folders.replace>) => fill({ type, path: device }),
+    } as unknown as typeof folders;
+    const backup = await node.backup();
+    expect([backup.backup?.consistency, calls]).toEqual(["snapshot", ["delete", "take", "close", "delete"]]);
+    fs.writeFileSync(device, "broken");
+    expect([await node.restore(backup, { machine: true }), node.read(device)]).toEqual([{}, "blocks"]);
+    node.driver = folders;
+    expect([await node.restore(backup, { machine: true }), node.read(join(node.data, "disk.raw"))]).toEqual([{}, "blocks"]);
   });
 
   it("an empty volume comes back empty", async () => {

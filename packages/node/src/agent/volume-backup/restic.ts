@@ -1,7 +1,7 @@
 /** Runs restic on one repository. Secrets reach it through its environment and a file in memory, and are cut out of its messages. */
 import { spawn } from "node:child_process";
 import { addAbortListener } from "node:events";
-import { createReadStream } from "node:fs";
+import { closeSync, openSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -24,7 +24,7 @@ export interface ResticSetting {
 
 export interface Call {
   readonly cwd?: string;
-  /** Paths of what it reads, and the descriptor that it writes to. */
+  /** The path of what it reads, and the descriptor that it writes to. */
   readonly input?: string;
   readonly output?: number;
   readonly onLine?: (line: string) => void;
@@ -146,19 +146,19 @@ export class Restic {
   async #once(words: readonly string[], { cwd = "/", input, output, onLine, onStart }: Call): Promise<string> {
     const { signal } = this.#s;
     signal.throwIfAborted();
+    // Not a pipe: restic would take the agent's death for the end of the data.
+    const source = input === undefined ? undefined : openSync(input, "r");
     const child = spawn("setpriv", ["--pdeathsig", "INT", "restic", ...this.#options, ...words], {
       cwd,
       env: this.#environment,
-      stdio: [input === undefined ? "ignore" : "pipe", output ?? "pipe", "pipe"],
+      stdio: [source ?? "ignore", output ?? "pipe", "pipe"],
     });
-    let [printed, errors, unread] = ["", "", undefined as Error | undefined];
+    if (source !== undefined) closeSync(source);
+    let [printed, errors] = ["", ""];
     const end = (): void => {
       child.kill("SIGINT");
       setTimeout(() => (child.kill("SIGKILL"), child.stderr?.destroy()), killMs).unref();
     };
-    const source = input === undefined ? undefined : createReadStream(input, { highWaterMark: 2 ** 20 });
-    // After a failed read its input stays open: restic would take the end for that of the data.
-    if (child.stdin) source?.on("error", (error) => ((unread = error), end())).pipe(child.stdin.on("error", () => undefined));
     child.stderr?.setEncoding("utf8").on("data", (text: string) => (errors = (errors + text).slice(-errorCharsMax)));
     if (child.stdout && onLine) createInterface({ input: child.stdout }).on("line", onLine);
     else child.stdout?.setEncoding("utf8").on("data", (text: string) => (printed += printed.length < outputCharsMax ? text : ""));
@@ -166,12 +166,8 @@ export class Restic {
     const listener = addAbortListener(signal, end);
     const code = await new Promise<number | null>((resolve, reject) =>
       child.once("close", resolve).once("error", reject),
-    ).finally(() => {
-      listener[Symbol.dispose]();
-      source?.destroy();
-    });
+    ).finally(() => listener[Symbol.dispose]());
     signal.throwIfAborted();
-    if (unread !== undefined) throw unread;
     if (code === 0) return printed;
     throw new ResticError(words[0] ?? "", code, errors, this.#secrets);
   }
