@@ -75,6 +75,9 @@ export function orderOn(world: World, { id, row: { volume, task, dueAt } }: Volu
   const known = world.get(volumes, volume)?.row ?? declarationOf(world, volume) ?? { driver: "folder", sizeBytes: 0 };
   const policy = policyOf(world, volume, task);
   const scheduled = task.kind === "snapshot" && dueAt !== null ? snapshotsOf(world, volume).filter((each) => each.scheduled) : [];
+  const { location, backups } = catalogOf(world, volume);
+  const isOwn = task.kind === "restore" && task.from === volume && location === policy.repository?.location;
+  const root = isOwn ? backups.find((each) => each.id === task.backup)?.root : undefined;
   const terms = {
     node,
     incarnation: candidateOf(world, node)?.incarnation ?? 0,
@@ -84,6 +87,7 @@ export function orderOn(world: World, { id, row: { volume, task, dueAt } }: Volu
     policy,
     cluster: theCluster(world)?.row.clusterId ?? "",
     mayInit: mayInit(world, volume),
+    ...(root !== undefined && { root }),
     expired: scheduled.slice(0, Math.max(0, scheduled.length + 1 - policy.keepSnapshots)).map(({ name }) => name),
   };
   return VolumeJobOrdered.of(id, { terms });

@@ -5,7 +5,7 @@ import { Index, listOf, NodeName, text, Timestamp } from "../kernel/fields.ts";
 import { BackupPolicy } from "../workload-spec/backup.ts";
 import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation } from "../workload-spec/spec.ts";
 import { snapshotsMax } from "./limits.ts";
-import { Fault, JobTask, Outcome, Progress, SnapshotName } from "./shapes.ts";
+import { Fault, JobTask, Outcome, Progress, Root, SnapshotName } from "./shapes.ts";
 
 const first = { v: 1, level: 4 } as const;
 
@@ -22,6 +22,8 @@ export const Terms = Schema.Struct({
   cluster: text(64),
   /** No backup in this repository is known, so a missing one is made. */
   mayInit: Schema.Boolean,
+  /** Of the backup to restore, if the catalog has it. The node then need not look it up, which derives the key once more. */
+  root: Schema.optionalKey(Root),
   /** Snapshots to delete once the new one is taken. */
   expired: listOf(SnapshotName, snapshotsMax),
 });

@@ -28,8 +28,17 @@ export type JobTask = typeof JobTask.Type;
 export const Consistency = Schema.Literals(["stopped", "snapshot", "frozen", "hook", "none"]);
 export type Consistency = typeof Consistency.Type;
 
+/** Owner and octal mode of the top folder. */
+export const Root = matching(/^\d{1,10}:\d{1,10}:[0-7]{1,4}$/, "UID:GID:MODE");
+
 /** `id` is restic's short one. restic 0.14 tells the size only while it makes the backup. */
-export const Backup = Schema.Struct({ id: BackupId, at: Timestamp, bytes: Schema.NullOr(Index), consistency: Consistency });
+export const Backup = Schema.Struct({
+  id: BackupId,
+  at: Timestamp,
+  bytes: Schema.NullOr(Index),
+  consistency: Consistency,
+  root: optional(Root),
+});
 export type Backup = typeof Backup.Type;
 
 export const Snapshot = Schema.Struct({ name: SnapshotName, at: Timestamp, consistency: Consistency, scheduled: Schema.Boolean });
@@ -41,7 +50,9 @@ export type Progress = typeof Progress.Type;
 /** A job can have made something and still have a fault, such as that of its second hook. */
 export const Outcome = Schema.Struct({
   fault: optional(Fault),
-  backup: optional(Schema.Struct({ id: BackupId, bytes: Index, addedBytes: Index, consistency: Consistency })),
+  backup: optional(
+    Schema.Struct({ id: BackupId, bytes: Index, addedBytes: Index, consistency: Consistency, root: optional(Root) }),
+  ),
   snapshot: optional(Schema.Struct({ name: SnapshotName, consistency: Consistency })),
   /** All that the volume has now. */
   snapshots: optional(listOf(SnapshotName, 2 * snapshotsMax)),

@@ -28,7 +28,7 @@ export function* backupFaults({ backup, template }: WorkloadSpec): Iterable<Spec
     yield fault("repository", "repository is missing", 'for example: repository = "/mnt/backups/web"');
   else if (repository !== undefined) yield* credentialFaults(repository);
   else if (schedule !== undefined)
-    yield fault("schedule", "backups need a repository", 'for example: repository = "/mnt/backups/web"');
+    yield fault("repository", "scheduled backups need a repository", 'for example: repository = "/mnt/backups/web"');
 }
 
 const keysOfBackend = { folder: [], sftp: ["ssh_key", "host_key"], s3: ["access_key", "secret_key", "region"] };

@@ -57,7 +57,7 @@ async function store(job: Job, restic: Restic, disk: Disk, consistency: Consiste
 
 async function upload(job: Job, restic: Restic, disk: Disk, consistency: Consistency): Promise<void> {
   const { volume, tenant, cluster } = job.order;
-  const { words, call } = await sourceOf(disk);
+  const { words, call, root } = await sourceOf(disk);
   const tags = [`cluster=${cluster}`, `job=${job.id}`, `consistency=${consistency}`].flatMap((tag) => ["--tag", tag]);
   let summary = messageOf("");
   const onLine = (line: string): void => {
@@ -80,7 +80,7 @@ async function upload(job: Job, restic: Restic, disk: Disk, consistency: Consist
   const id = shortId(summary["snapshot_id"]);
   if (id === undefined) throw new Error("restic has named no backup");
   const [bytes, addedBytes] = [countOf(summary["total_bytes_processed"]), countOf(summary["data_added"])];
-  job.outcome.backup = { id, bytes, addedBytes, consistency };
+  job.outcome.backup = { id, bytes, addedBytes, consistency, ...(root !== undefined && { root }) };
 }
 
 /** restic 0.14 gives the errno, later releases its text. */
@@ -91,10 +91,13 @@ async function sourceOf({ type, path }: Disk) {
   if (type === "device") return { words: ["--stdin", "--stdin-filename", diskFile], call: { input: path } };
   const [{ uid, gid, mode }, folder] = [await stat(path), await opendir(path)];
   const isEmpty = (await folder.read().finally(() => void folder.close())) === null;
-  const root = ["--tag", `root=${uid}:${gid}:${(mode & 0o7777).toString(8)}`];
+  const root = `${uid}:${gid}:${(mode & 0o7777).toString(8)}`;
   return isEmpty
-    ? { words: [...root, "--tag", "empty=true", "--stdin", "--stdin-filename", "empty"], call: { input: "/proc/version" } }
-    : { words: [...root, "."], call: { cwd: path } };
+    ? {
+        words: ["--tag", `root=${root}`, "--tag", "empty=true", "--stdin", "--stdin-filename", "empty"],
+        call: { input: "/proc/version" },
+      }
+    : { words: ["--tag", `root=${root}`, "."], call: { cwd: path }, root };
 }
 
 /** So a job leaves at most one backup, and only one that it has reported. */

@@ -11,6 +11,7 @@ import type { AgentPorts } from "../ports.ts";
 import { locateVolume } from "../resources/volumes.ts";
 import type { FetchSecrets } from "../resources/fetch-secrets.ts";
 import { claimEpoch } from "../runtime/disks/epoch-mark.ts";
+import { replicaFolder, volumeFolder } from "../runtime/disks/folder.ts";
 import { makeRunFolder, runPath } from "../runtime/launcher.ts";
 import { removeTree } from "../runtime/remove-tree.ts";
 import type { DiskDriver, Task } from "../runtime/runtime.ts";
@@ -127,6 +128,8 @@ export class JobRunner {
       job.signal.throwIfAborted();
       await this.#save({});
       await carryOut(job);
+      // The node may have held the replica.
+      if (job.order.task.kind === "restore") await removeTree(replicaFolder(volumeFolder(this.#p.folder.path, job.order.volume)));
     } catch (error) {
       const fault = reasonOf(job.signal.aborted ? job.signal.reason : error);
       job.outcome.fault =

@@ -137,7 +137,7 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     const [before, backup] = [listing(), await node.backup()];
     expect(backup.backup?.consistency).toBe("none");
     node.write("second");
-    await node.begin(restoreOf(backup));
+    await node.begin(restoreOf(backup), { root: backup.backup?.root ?? "" });
     await expect.poll(() => node.report, patiently).toEqual({ index: 1, staged: true });
     node.change({ index: 5, swap: { generation: 1, index: 5 } });
     node.restic("snapshots");
@@ -169,12 +169,13 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     expect([await node.restore(backup, { machine: true }), node.read(join(node.data, "disk.raw"))]).toEqual([{}, "blocks"]);
   });
 
-  it("an empty volume comes back empty", async () => {
+  it("an empty volume comes back empty, with its mode", async () => {
     const node = new Node();
     fs.rmSync(join(node.data, "file"));
+    fs.chmodSync(node.data, 0o751);
     const backup = await node.backup();
     node.write("second");
-    expect([await node.restore(backup), fs.readdirSync(node.data)]).toEqual([{}, []]);
+    expect([await node.restore(backup), fs.readdirSync(node.data), fs.statSync(node.data).mode & 0o777]).toEqual([{}, [], 0o751]);
   });
 
   it("a newer epoch, another tenant and a damaged repository leave the data and the old backups as they are", async () => {

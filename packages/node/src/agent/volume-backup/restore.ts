@@ -6,23 +6,29 @@ import { diskFile, hostOf, type Job } from "./job.ts";
 import type { Stored } from "./restic-output.ts";
 import type { Restic } from "./restic.ts";
 
+type Source = Pick<Stored, "id" | "tags">;
+
 export async function restore(job: Job, from: string, backup: string): Promise<void> {
-  const { volume, tenant, sizeBytes, machine } = job.order;
+  const { volume, sizeBytes, machine, root } = job.order;
   const [driver, restic] = [await job.driver(), await job.restic()];
-  job.say({ step: "reading the repository" });
-  const [stored, other] = (await restic.list("--host", hostOf(from, tenant))).filter(({ id }) => id.startsWith(backup));
-  if (stored === undefined || other !== undefined) {
-    const count = stored === undefined ? "no" : "more than one";
-    throw new Error(`the repository has ${count} backup ${backup} of ${from}; see: aether volume backups ${volume} --refresh`);
-  }
+  const source = root === undefined ? await lookUp(job, restic, from, backup) : { id: backup, tags: new Map([["root", root]]) };
   await driver.replace(volume, sizeBytes, machine ? "device" : "folder", async (stage) => {
-    await download(job, restic, stored, stage);
+    await download(job, restic, source, stage);
     await job.awaitSwap();
   });
 }
 
+async function lookUp(job: Job, restic: Restic, from: string, backup: string): Promise<Source> {
+  const { volume, tenant } = job.order;
+  job.say({ step: "reading the repository" });
+  const [stored, other] = (await restic.list("--host", hostOf(from, tenant))).filter(({ id }) => id.startsWith(backup));
+  if (stored !== undefined && other === undefined) return stored;
+  const count = stored === undefined ? "no" : "more than one";
+  throw new Error(`the repository has ${count} backup ${backup} of ${from}; see: aether volume backups ${volume} --refresh`);
+}
+
 /** restic 0.14 tells no progress of a restore, but the kernel counts what it writes. */
-async function download(job: Job, restic: Restic, { id, tags }: Stored, { type, path }: Disk): Promise<void> {
+async function download(job: Job, restic: Restic, { id, tags }: Source, { type, path }: Disk): Promise<void> {
   let pid = 0;
   const onStart = (started: number): void => void (pid = started);
   const say = (): void => {
