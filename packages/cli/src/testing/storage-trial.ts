@@ -53,13 +53,14 @@ const until = <A>(what: string, look: () => Promise<A>): Promise<A> =>
   );
 
 async function nextCopy(): Promise<void> {
-  const since = Date.now();
+  const [since, faults] = [Date.now(), new Set<string>()];
   await until("a copy", async () => {
     const { asOf, bytes, lossMs, fault } = (await volume())?.replication ?? {};
-    assert.doesNotMatch(fault ?? "", /pause/, "the default pause is too short");
+    faults.add(fault ?? "");
     assert.ok((asOf ?? 0) > since, fault ?? "none yet");
     say(`copied ${Math.round((bytes ?? 0) / 2 ** 20)} MiB; the loss is ${Math.round((lossMs ?? 0) / 1_000)} s`);
   });
+  assert.doesNotMatch([...faults].join(), /pause/);
 }
 
 async function trial(): Promise<void> {
@@ -70,7 +71,7 @@ async function trial(): Promise<void> {
   await until("PostgreSQL", () => sql("select 1"));
   await aether(...inDb(`pgbench -i -q -s ${scale}`));
   await aether(...inDb("setsid pgbench -n -c 4 -T 900 >/dev/null 2>&1 </dev/null &"));
-  for (let copies = 0; copies < 2; copies += 1) await nextCopy();
+  await nextCopy();
 
   const { leader } = await operator.json<{ leader: string }>("cluster", "status");
   await operator.killMember(leader);

@@ -1,4 +1,6 @@
 /** Volumes that grow, lie elsewhere, pass to a renamed workload, or have readers. */
+import { FeatureLevelRaised } from "@aether/core/cluster/events";
+import { theCluster } from "@aether/core/cluster/state";
 import { placements } from "@aether/core/placement/state";
 import { placementView } from "@aether/core/placement/view";
 import { accountOf } from "@aether/core/scheduler/ledger";
@@ -42,6 +44,15 @@ it("a volume grows with its next placement, if its node has the room, and never 
   await declare(3 * GiB);
   expect([m.where("db"), reserved(m)]).toEqual([["a1 running"], 3]);
   await expect(declare(2 * GiB)).rejects.toThrow("cannot shrink");
+});
+
+it("a cluster below feature level 4 takes neither new settings nor growth", async () => {
+  const m = new Market("a1");
+  await m.run("db", {}, { volumes: [plain] });
+  m.apply([FeatureLevelRaised.of(theCluster(m.world)?.id ?? "", { from: 2, level: 3 })]);
+  for (const changes of [{ sizeBytes: 2 * GiB }, { mode: 0 }, { from: "old" }, { readOnly: true }] as const)
+    expect(() => m.declare("db", {}, { volumes: [{ ...plain, ...changes }] })).toThrow("need feature level 4");
+  m.declare("db", { replicas: 2 }, { volumes: [plain] });
 });
 
 it("a volume at a location takes no room of the data folder, stays there, and is for new agents only", async () => {
