@@ -57,6 +57,8 @@ describe("a tenant's people", () => {
       /pool gpu, or a priority above 50/,
     );
     expect(declare({}, { mounts: [{ source: "/srv", path: "/srv", readOnly: true }] })).toMatch(/^forbidden.*mounts/);
+    const share = { name: "data", path: "/data", sizeBytes: 1, driver: "nfs", location: "files:/" } as const;
+    expect(declare({}, { singleton: true, volumes: [share] })).toMatch(/^forbidden.*NFS server/);
     expect(declare({}, { kind: "process", user: "root" })).toMatch(/^forbidden.*names its user/);
     expect(declare({}, memory(0))).toMatch(/^forbidden.*no quota counts/);
     expect(declare()).toBe("ok");
