@@ -27,7 +27,7 @@ export const secretsIn =
   (dataDir: string): ReadSecret =>
   (path) => {
     if (parseSecretReference(path) === null || !hasSecretFile(dataDir, { path }))
-      throw new Error(`the file secrets/${path} is not in the agent's data folder`);
+      throw new Error(`the file secrets/${path} is not in the agent's data folder; see: aether secret set --help`);
     const file = join(dataDir, "secrets", path);
     const bytes = statSync(file).size > secretBytesMax ? null : readFileSync(file);
     if (bytes === null || !isUtf8(bytes)) throw new Error(`the file secrets/${path} must be UTF-8 text of at most 1 MiB`);
