@@ -104,7 +104,10 @@ describe("a process on a node", () => {
 
   it.each([
     [{ command: ["./nothing"] }, "./nothing is missing or not executable"],
-    [{ environment: { A: "${secrets:db}" } }, "the file secrets/tenants/acme/db is not in the agent's data folder"],
+    [
+      { environment: { A: "${secrets:db}" } },
+      "the file secrets/tenants/acme/db is not in the agent's data folder; see: aether secret set --help",
+    ],
     [{ environment: { A: "${secrets:a/../../../db}" } }, "${secrets:a/../../../db} is no path of a secret"],
   ])("is refused with %j", async (template, message) => {
     put("secrets/db", "the operator's");
