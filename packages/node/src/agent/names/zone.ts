@@ -1,6 +1,6 @@
 /** The records of the cluster's domain, for the endpoints of one view. */
 import { isVisibleTo, type Endpoint } from "@aether/core/service/endpoint";
-import { clusterDomain, instanceName, namesOf, portLabels } from "@aether/core/service/naming";
+import { clusterDomain, instanceName, namesOf, portLabels, serviceName } from "@aether/core/service/naming";
 import { addressData, nameBytes, questionName, recordBytes, srvData, types, words } from "./wire.ts";
 
 /** Also of negative answers. */
@@ -24,19 +24,21 @@ export const soaRecord = recordBytes(nameBytes(clusterDomain), types.SOA, ttlSec
 
 export const isInZone = (name: string): boolean => name === clusterDomain || name.endsWith(`.${clusterDomain}`);
 
+/** The endpoints that make a name exist: those that have it, and those with a name below it. */
+interface Holders {
+  readonly own: Endpoint[];
+  readonly below: Endpoint[];
+}
+
 export class Zone {
-  /** Each name without the domain, and each name above one, with the endpoints that make it exist. */
-  readonly #names = new Map<string, { readonly own: Endpoint[]; readonly below: Endpoint[] }>();
+  readonly #services: ReadonlyMap<string, Endpoint[]>;
+  /** Every name without the domain. Most queries are for a service, and do without it. */
+  #names: ReadonlyMap<string, Holders> | undefined;
   readonly #cache = new Map<string, Records | null>();
   #cachedBytes = 0;
 
   constructor(endpoints: Iterable<Endpoint>) {
-    for (const endpoint of endpoints)
-      for (const name of namesOf(endpoint)) {
-        this.#entry(name).own.push(endpoint);
-        for (let dot = name.indexOf("."); dot >= 0; dot = name.indexOf(".", dot + 1))
-          this.#entry(name.slice(dot + 1)).below.push(endpoint);
-      }
+    this.#services = Map.groupBy(endpoints, ({ service }) => service);
   }
 
   /** Null: for this tenant there is no such name, nor one below it (RFC 8020). `name` is in the zone. */
@@ -58,7 +60,7 @@ export class Zone {
     if (relative === "")
       return type === types.SOA ? { answers: [recordBytes(questionName, type, ttlSeconds, soaData)], additionals: [] } : noData;
     const [, labels = "", name = ""] = /^((?:_[a-z0-9-]+\.)?_(?:tcp|udp)\.)?(.*)$/s.exec(relative) ?? [];
-    const { own = [], below = [] } = this.#names.get(name) ?? {};
+    const { own = [], below = [] } = this.#holdersOf(name);
     const visible = own.filter((endpoint) => isVisibleTo(tenant, endpoint));
     if (labels === "") {
       if (visible.length === 0) return below.some((endpoint) => isVisibleTo(tenant, endpoint)) ? noData : null;
@@ -69,11 +71,27 @@ export class Zone {
     return visible.some(({ ports }) => ports.some((port) => `.${portLabels(port)}.`.endsWith(`.${labels}`))) ? noData : null;
   }
 
-  #entry(name: string) {
-    let entry = this.#names.get(name);
-    if (entry === undefined) this.#names.set(name, (entry = { own: [], below: [] }));
-    return entry;
+  #holdersOf(name: string): Partial<Holders> {
+    const [first = ""] = name.split(".");
+    if (name === serviceName(first)) return { own: this.#services.get(first) ?? [] };
+    return (this.#names ??= indexOf([...this.#services.values()].flat())).get(name) ?? {};
   }
+}
+
+function indexOf(endpoints: readonly Endpoint[]): ReadonlyMap<string, Holders> {
+  const names = new Map<string, Holders>();
+  const holders = (name: string): Holders => {
+    const found = names.get(name) ?? { own: [], below: [] };
+    names.set(name, found);
+    return found;
+  };
+  for (const endpoint of endpoints)
+    for (const name of namesOf(endpoint)) {
+      holders(name).own.push(endpoint);
+      for (let dot = name.indexOf("."); dot >= 0; dot = name.indexOf(".", dot + 1))
+        holders(name.slice(dot + 1)).below.push(endpoint);
+    }
+  return names;
 }
 
 /** ANY gets the addresses, as RFC 8482 allows. */
