@@ -24,7 +24,8 @@ export function activityText({ state, cancelling, waiting, progress, node, outco
   if (state === "swapping") return `${node} swaps the data`;
   if (progress === null) return state;
   const { step, doneBytes = 0, totalBytes = 0 } = progress;
-  return `${step} on ${node}${doneBytes > 0 ? `: ${bytesText(doneBytes)}` : ""}${doneBytes > 0 && totalBytes > 0 ? ` of ${bytesText(totalBytes)}` : ""}`;
+  const total = totalBytes > 0 ? ` of ${bytesText(totalBytes)}` : "";
+  return `${step} on ${node}${doneBytes > 0 ? `: ${bytesText(doneBytes)}${total}` : ""}`;
 }
 
 const dueText = (at: number | null): string => (at === null ? "" : `; the next is due ${momentText(at)}`);

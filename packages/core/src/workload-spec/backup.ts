@@ -10,9 +10,16 @@ const Kept = optional(between(1, 10_000));
 export const Schedule = Schema.Struct({ cron: text(200), timeZone: text(64) });
 export type Schedule = typeof Schedule.Type;
 
-/** Three of restic's forms. None can hold a password, and no part can be taken for an option of ssh. */
+/** None can hold a password, and no part can be taken for an option of ssh. */
+const locationForms = [
+  /\/\P{Cc}+/u,
+  /s3:https?:\/\/(?:[\w.-]+|\[[\da-fA-F:]+\])(?::\d{1,5})?\/\w[\w./-]*/u,
+  /sftp:\/\/\w[\w.-]*@(?:\w[\w.-]*|\[[\da-fA-F:]+\])(?::\d{1,5})?\/[\w./-]+/u,
+  /sftp:\w[\w.-]*@\w[\w.-]*:[\w./-]+/u,
+].map(({ source }) => source);
+
 export const Location = matching(
-  /^(?=.{2,512}$)(?:\/\P{Cc}+|s3:https?:\/\/(?:[\w.-]+|\[[\da-fA-F:]+\])(?::\d{1,5})?\/\w[\w./-]*|sftp:\/\/\w[\w.-]*@(?:\w[\w.-]*|\[[\da-fA-F:]+\])(?::\d{1,5})?\/[\w./-]+|sftp:\w[\w.-]*@\w[\w.-]*:[\w./-]+)$/u,
+  new RegExp(`^(?=.{2,512}$)(?:${locationForms.join("|")})$`, "u"),
   "/FOLDER, sftp:USER@HOST:PATH, sftp://USER@HOST:PORT//PATH or s3:https://HOST/BUCKET",
 );
 export const SecretReference = matching(/^\$\{secrets:[^{}]{1,512}\}$/, "one reference, such as ${secrets:backup/password}");
