@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import type { FetchedSecret } from "@aether/core/secret/names";
 import { rewriteFile } from "../agent/resources/rewrite-file.ts";
-import { fetchSecretText, fileWithSecrets, withSecrets } from "../agent/resources/secrets.ts";
+import { fileWithSecrets, withSecrets } from "../agent/resources/secrets.ts";
 import { TaskSecrets } from "../agent/resources/task-secrets.ts";
 import { runPath } from "../agent/runtime/launcher.ts";
 import { dataDirOf, taskOf } from "../agent/runtime/testing/task.ts";
@@ -58,8 +58,6 @@ it("the node's file comes first", async () => {
   mkdirSync(join(dataDirOf(task), "secrets/tenants/shop"), { recursive: true });
   writeFileSync(join(dataDirOf(task), "secrets/tenants/shop/key"), "local\n");
   expect(await start("c1", away)).toBe("c1 local");
-  const read = (path: string) => fetchSecretText(dataDirOf(task), async () => [{ value: btoa("fetched\n") }], path);
-  expect([await read("tenants/shop/key"), await read("tenants/shop/cert")]).toEqual(["local", "fetched"]);
 });
 
 it("a text gets the value without its last line break; a file of just the reference gets every byte", () => {

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { parseSecretReference, replaceReferences, type SecretReference } from "@aether/core/config/references";
 import { decodeText } from "@aether/core/text/decode-text";
 import { inTenant, referenceText, secretPieces } from "@aether/core/workload-spec/secrets";
-import type { FetchSecrets } from "./fetch-secrets.ts";
 
 /** The text of a node's file. Throws when there is none. */
 export type ReadSecret = (path: string) => string;
@@ -33,18 +32,6 @@ export const secretsIn =
     if (bytes === null || !isUtf8(bytes)) throw new Error(`the file secrets/${path} must be UTF-8 text of at most 1 MiB`);
     return new TextDecoder().decode(bytes);
   };
-
-/**
- * The text of one `path@version#field`, for a job that is no task: from the node's file, else from a member, which asks the
- * list in core/src/secret-grants.ts. A tenant's path begins with `tenants/NAME/`. Rejects with a message for people.
- */
-export async function fetchSecretText(dataDir: string, fetch: FetchSecrets | undefined, text: string): Promise<string> {
-  const reference = parseSecretReference(text);
-  if (reference === null) throw new Error(`${text} is no path of a secret`);
-  const [answer] = hasSecretFile(dataDir, reference) ? [] : ((await fetch?.([text])) ?? []);
-  if (answer !== undefined && "fault" in answer) throw new Error(answer.fault);
-  return textOf(reference, answer === undefined ? secretsIn(dataDir)(reference.path) : Buffer.from(answer.value, "base64"));
-}
 
 /** Any other `${…}` stays, as scripts are full of them. */
 export const withSecrets = (text: string, tenant: string | null, secretOf: SecretOf): string =>
