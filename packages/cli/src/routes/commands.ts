@@ -5,6 +5,7 @@ import { allOutputs, detach, tableAndJson, timeout } from "../shell/flags.ts";
 export const routeGroups: readonly Group[] = [
   { path: ["routes"], summary: "Which host, path or port leads to which service" },
   { path: ["entrance"], summary: "Nodes that take the traffic of services" },
+  { path: ["tls"], summary: "The certificates that entrances show" },
 ];
 
 const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
@@ -54,6 +55,7 @@ export const routeCommands: readonly CommandSpec[] = [
       text("virtual-address", "IP", "moves to a healthy entrance, by keepalived; none: remove it"),
       text("interface", "NAME", "of the virtual address (default: the one in its network)"),
       integer("router-id", "N", "1 to 255, unique in that network (default: the address's last number)"),
+      { ...text("load-balancer", "NAME", "in a cloud: an existing one that is to point at it; none: remove all"), many: true },
       detach,
       timeout("how long to wait until they serve (default 1m)"),
     ],
@@ -69,5 +71,46 @@ export const routeCommands: readonly CommandSpec[] = [
     flags: [detach, timeout("how long to wait for its node (default 1m)")],
     outputs: tableAndJson,
     load: () => import("./entrance-close.ts"),
+  },
+  {
+    path: ["tls", "list"],
+    summary: "Show the certificate of each host that is routed with TLS",
+    examples: [{ line: "aether tls list", about: "" }],
+    args: [],
+    flags: [],
+    outputs: allOutputs,
+    load: () => import("./tls-list.ts"),
+  },
+  {
+    path: ["tls", "acme"],
+    summary: "Name the ACME server that issues certificates",
+    examples: [{ line: "aether tls acme https://acme-v02.api.letsencrypt.org/directory --agree-terms", about: "Let's Encrypt" }],
+    args: [{ name: "directory", about: "the URL of its directory" }],
+    flags: [
+      { name: "agree-terms", kind: "switch", about: "agree to the server's terms of service" },
+      text("email", "ADDRESS", "the contact of a new account"),
+      { ...text("ca", "FILE", "the authority of a private server's own certificate"), completion: "file" },
+    ],
+    outputs: tableAndJson,
+    load: () => import("./tls-acme.ts"),
+  },
+  {
+    path: ["tls", "renew"],
+    summary: "Obtain a host's certificate again now",
+    about: "For a certificate of your own, the entrances read its secret again.",
+    examples: [{ line: "aether tls renew shop.example.com", about: "" }],
+    args: [{ name: "host", about: "a host of `aether tls list`" }],
+    flags: [timeout("how long to wait for it (default 4m)")],
+    outputs: tableAndJson,
+    load: () => import("./tls-renew.ts"),
+  },
+  {
+    path: ["tls", "ca"],
+    summary: "Print the certificate of the cluster's authority",
+    examples: [{ line: "aether tls ca > ca.pem", about: "for curl --cacert, or a browser" }],
+    args: [],
+    flags: [],
+    outputs: tableAndJson,
+    load: () => import("./tls-ca.ts"),
   },
 ];

@@ -11,11 +11,14 @@ const portsTried = 100;
 export function withFlags(call: Invocation, { virtual: before, ...base }: EntranceSettings): EntranceSettings {
   const proxy = (["auto", "haproxy", "builtin"] as const).find((kind) => kind === (call.text("proxy") ?? base.proxy));
   if (proxy === undefined) throw usage("--proxy must be auto, haproxy or builtin", "auto takes HAProxy if it is installed");
+  const named = call.texts("load-balancer");
+  const loadBalancers = named.length === 0 ? (base.loadBalancers ?? []) : named.filter((name) => name !== "none");
   const settings = {
     address: call.text("address") ?? base.address,
     httpPort: call.integer("http-port") ?? base.httpPort,
     httpsPort: call.integer("https-port") ?? base.httpsPort,
     proxy,
+    ...(loadBalancers.length > 0 && { loadBalancers }),
   };
   const address = call.text("virtual-address") ?? before?.address ?? "none";
   if (address === "none") {

@@ -27,6 +27,7 @@ const columns: readonly Column<EntranceShown>[] = [
   { title: "URL", cell: ({ url }) => url ?? "-" },
   { title: "HTTPS", cell: ({ settings }) => String(settings.httpsPort), right: true },
   { title: "VIRTUAL", cell: ({ settings }) => settings.virtual?.address ?? "-", spare: 1 },
+  { title: "BALANCERS", cell: ({ settings }) => settings.loadBalancers?.join(",") ?? "-", wide: true },
   { title: "LISTENS", cell: ({ settings }) => settings.address, wide: true },
 ];
 

@@ -5,3 +5,6 @@ export interface CertificateView {
   /** An HTTP-01 challenge (RFC 8555, 8.3) that the entrances must answer. */
   readonly challenge: { readonly token: string; readonly answer: string } | null;
 }
+
+/** The question whether an entrance's proxy answers the challenge with this token. */
+export const challengeTopic = "challenge";

@@ -1,4 +1,5 @@
 import { agents, standingOf } from "../agent/state.ts";
+import { instances } from "../instance/state.ts";
 import { isSameJson } from "../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../kernel/command.ts";
 import { isNewer } from "../kernel/view.ts";
@@ -14,7 +15,7 @@ export const entranceRules = [
     if (row?.closing === false && isSameJson(row.settings, settings)) return { events: [] };
     if (row === undefined && world.count(entrances) >= entrancesMax)
       return reject("too_many", `the cluster has ${entrancesMax} entrances`, "close one first: aether entrance close NODE");
-    return unfitNode(world, id) ?? unfitSettings(world, id, settings) ?? { events: [EntranceOpened.of(id, { settings })] };
+    return unfitNode(world, id) ?? unfitForBalancers(world, id, settings) ?? unfitSettings(world, id, settings) ?? { events: [EntranceOpened.of(id, { settings })] };
   }),
   CloseEntrance.decidedBy((world, { id }) => {
     const row = world.get(entrances, id)?.row;
@@ -46,6 +47,11 @@ function unfitNode(world: World, id: string): Rejection | undefined {
     );
   return undefined;
 }
+
+const unfitForBalancers = (world: World, id: string, { loadBalancers = [] }: EntranceSettings): Rejection | undefined =>
+  loadBalancers.length > 0 && world.get(instances, id) === undefined
+    ? reject("conflict", `${id} is no machine that this cluster has made in a cloud`, "leave out --load-balancer")
+    : undefined;
 
 function unfitSettings(
   world: World,

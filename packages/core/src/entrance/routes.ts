@@ -5,6 +5,7 @@ import { consistency, Count, named, Written } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
 import { tenantOf } from "../kernel/tenancy.ts";
 import type { Stored, World } from "../kernel/world.ts";
+import { balancers } from "./balancer.ts";
 import { CloseEntrance, OpenEntrance } from "./commands.ts";
 import { EntranceSettings, proxyKinds } from "./settings.ts";
 import { entrances, mayServe, type EntranceRow } from "./state.ts";
@@ -32,8 +33,12 @@ function show(world: World, { id, row }: Stored<EntranceRow>): EntranceShown {
   const { phase = "starting", proxy = null, host = "", message = "" } = report?.state ?? {};
   const isLost = !mayServe(world, id) && world.get(agents, id)?.row.key !== null;
   const state = row.closing || phase === "closed" ? "closing" : isLost ? "lost" : phase;
+  const faults = (settings.loadBalancers ?? []).flatMap((name) => {
+    const { fault = "" } = world.get(balancers, name)?.row ?? {};
+    return fault === "" ? [] : [`load balancer ${name}: ${fault}`];
+  });
   const url = host === "" ? null : `http://${addressText({ host, port: settings.httpPort })}`;
-  return { node: id, state, settings, proxy, host, url, message };
+  return { node: id, state, settings, proxy, host, url, message: [message, ...faults].filter(Boolean).join("; ") };
 }
 
 const params = { node: Schema.String };

@@ -1,7 +1,7 @@
 /** What an operator sets of an entrance, and what its agent says of it. */
 import * as Schema from "effect/Schema";
 import { parseAddress } from "../kernel/address.ts";
-import { between, matching, text } from "../kernel/fields.ts";
+import { between, listOf, matching, text } from "../kernel/fields.ts";
 
 const ipv4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\.){3}(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)$/;
 
@@ -23,6 +23,9 @@ export const VirtualAddress = Schema.Struct({
 });
 export type VirtualAddress = typeof VirtualAddress.Type;
 
+/** On AWS the ARN of a target group. */
+export const BalancerName = matching(/^[!-~]{1,256}$/, "1 to 256 characters without spaces");
+
 export const EntranceSettings = Schema.Struct({
   /** It listens here; "0.0.0.0" and "::" mean everywhere. */
   address: IpAddress,
@@ -31,6 +34,8 @@ export const EntranceSettings = Schema.Struct({
   /** `auto`: HAProxy if it is installed. */
   proxy: Schema.Literals(["auto", ...proxyKinds]),
   virtual: Schema.optionalKey(VirtualAddress),
+  /** Existing ones of the cloud, which the leader points at its machine. */
+  loadBalancers: Schema.optionalKey(listOf(BalancerName, 8)),
 });
 export type EntranceSettings = typeof EntranceSettings.Type;
 

@@ -1,3 +1,4 @@
+import { BalancerReconciled, BalancerTargetsWanted } from "../balancer.ts";
 import { EntranceClosed, EntranceCloseOrdered, EntranceOpened, EntranceReported } from "../events.ts";
 import { defaultSettings } from "../settings.ts";
 
@@ -10,4 +11,6 @@ export const samples = [
   EntranceReported.of("edge-1", { stamp, state: { phase: "serving", proxy: "haproxy", host: "192.0.2.11", message: "" } }),
   EntranceCloseOrdered.of("edge-1", {}),
   EntranceClosed.of("edge-1", {}),
+  BalancerTargetsWanted.of("front", { targets: ["4711"] }),
+  BalancerReconciled.of("front", { isDone: true, fault: "" }),
 ];

@@ -57,6 +57,8 @@ export class Entrance implements Work {
     return this.#p.proxy.running() === null ? [] : this.#p.proxy.traffic(routings);
   }
 
+  answersChallenge = (token: string): boolean => Object.hasOwn(this.#applied?.table.challenges ?? {}, token);
+
   /** The proxy goes on. */
   async close(): Promise<void> {
     this.#isClosed = true;

@@ -48,6 +48,8 @@ export class WithEntrance implements Work {
     return this.#entrance?.traffic(routings as readonly string[]) ?? [];
   }
 
+  answersChallenge = (token: unknown): boolean => this.#entrance?.answersChallenge(String(token)) === true;
+
   /** The proxy goes on. */
   async close(): Promise<void> {
     await this.#loading;

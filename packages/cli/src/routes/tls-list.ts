@@ -1,0 +1,31 @@
+import { apiPaths } from "@aether/core/api/client-paths";
+import type { HostCertificate } from "@aether/core/certificate/routes";
+import type { Api } from "../context/api.ts";
+import type { Run } from "../shell/command.ts";
+import { exit } from "../shell/failure.ts";
+import { printable } from "../shell/printable.ts";
+import { printResult } from "../shell/result.ts";
+import { renderTable, type Column } from "../shell/table.ts";
+import { readEntrances, warnOf, withEntrances } from "./entrances.ts";
+
+export const readCertificates = (api: Api) => api.call<{ readonly certificates: readonly HostCertificate[] }>("GET", apiPaths.tls.list);
+export const dayOf = (time: number | null): string => (time === null ? "-" : new Date(time).toISOString().slice(0, 10));
+
+const columns: readonly Column<HostCertificate>[] = [
+  { title: "HOST", cell: ({ host }) => host },
+  { title: "SOURCE", cell: ({ source }) => source },
+  { title: "STATE", cell: ({ state }) => state },
+  { title: "EXPIRES", cell: ({ notAfter }) => dayOf(notAfter) },
+  { title: "SECRET", cell: ({ secret }) => printable(secret), wide: true },
+];
+
+/** `aether tls list`. */
+export const run: Run = (call, shell) =>
+  withEntrances(call, shell, async ({ api }) => {
+    const [found, { entrances }] = await Promise.all([readCertificates(api), readEntrances(api)]);
+    const table = renderTable(columns, found.certificates, call.output === "wide", shell.columns).trimEnd();
+    printResult(call, shell, found, found.certificates.length === 0 ? "no route has TLS" : table);
+    for (const { host, message } of found.certificates) if (message !== "") shell.err(`warning: ${host}: ${printable(message)}\n`);
+    warnOf(entrances, shell);
+    return exit.done;
+  });

@@ -1,0 +1,139 @@
+/** Obtains a certificate from an ACME server with the HTTP-01 challenge (RFC 8555, sections 6, 7 and 8.3). */
+import "reflect-metadata";
+import { createPrivateKey, createPublicKey, webcrypto, type KeyObject } from "node:crypto";
+import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
+import { request } from "node:https";
+import { setTimeout as sleep } from "node:timers/promises";
+import * as x509 from "@peculiar/x509";
+import { calculateJwkThumbprint, FlattenedSign } from "jose";
+import type { AcmeServer } from "@aether/core/certificate/events";
+
+export interface AcmeOrder {
+  readonly server: AcmeServer;
+  /** PEM of a P-256 key. */
+  readonly accountKey: string;
+  readonly host: string;
+  /** Resolves when the entrances give this answer. */
+  readonly publish: (challenge: { readonly token: string; readonly answer: string }) => Promise<void>;
+  /** It must end the order within a time limit. */
+  readonly signal: AbortSignal;
+}
+
+/** The fields that are read of a directory, order, authorization, challenge or problem. */
+interface Resource extends Partial<Record<"newNonce" | "newAccount" | "newOrder" | "finalize" | "certificate", string>> {
+  readonly status?: string | number;
+  readonly type?: string;
+  readonly detail?: string;
+  readonly url?: string;
+  readonly token?: string;
+  readonly error?: Resource;
+  readonly authorizations?: readonly string[];
+  readonly challenges?: readonly Resource[];
+}
+
+interface Reply {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  readonly text: string;
+  readonly body: Resource;
+}
+
+const replyCharsMax = 256 * 1024;
+const noncesMax = 5;
+const pollMs = { first: 200, max: 10_000 };
+
+/** Resolves with chain and key as PEM. Rejects with the server's own words. */
+export async function obtainCertificate(order: AcmeOrder): Promise<string> {
+  const { server, host } = order;
+  const session = new Session(order);
+  const { newOrder } = await session.open();
+  const placed = await session.post(newOrder, { identifiers: [{ type: "dns", value: host }] });
+  for (const url of placed.body.authorizations?.slice(0, 4) ?? []) {
+    const { status, challenges = [] } = (await session.post(url)).body;
+    if (status === "valid") continue;
+    const { url: start, token } = challenges.find(({ type }) => type === "http-01") ?? {};
+    if (token === undefined) throw new Error(`${server.directory} offers no HTTP-01 challenge for ${host}`);
+    await order.publish({ token, answer: `${token}.${await session.thumbprint()}` });
+    await session.post(start, {});
+    await session.awaitStatus(url, "valid");
+  }
+  await session.awaitStatus(placed.headers.location, "ready");
+  const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
+  const keys = await webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
+  const extensions = [new x509.SubjectAlternativeNameExtension([{ type: "dns", value: host }], true)];
+  const csr = await x509.Pkcs10CertificateRequestGenerator.create({ keys, signingAlgorithm: algorithm, extensions });
+  await session.post(placed.body.finalize, { csr: Buffer.from(csr.rawData).toString("base64url") });
+  const { certificate } = await session.awaitStatus(placed.headers.location, "valid");
+  const key = x509.PemConverter.encode(await webcrypto.subtle.exportKey("pkcs8", keys.privateKey), "PRIVATE KEY");
+  return `${(await session.post(certificate)).text}\n${key}\n`;
+}
+
+class Session {
+  readonly #order: AcmeOrder;
+  readonly #key: KeyObject;
+  #newNonce: string | undefined;
+  #nonce: string | undefined;
+  #account: string | undefined;
+
+  constructor(order: AcmeOrder) {
+    this.#order = order;
+    this.#key = createPrivateKey(order.accountKey);
+  }
+
+  thumbprint = (): Promise<string> => calculateJwkThumbprint(createPublicKey(this.#key));
+
+  /** A key that has an account already gets that one. */
+  async open(): Promise<Resource> {
+    const { directory, email } = this.#order.server;
+    const { body } = await this.#send("GET", directory);
+    if (typeof body.newAccount !== "string") throw new Error(`${directory} is no ACME directory`);
+    this.#newNonce = body.newNonce;
+    const account = { termsOfServiceAgreed: true, ...(email !== null && { contact: [`mailto:${email}`] }) };
+    this.#account = (await this.post(body.newAccount, account)).headers.location;
+    return body;
+  }
+
+  /** Without a payload it only reads. */
+  async post(url: string | undefined, payload?: object): Promise<Reply> {
+    for (let left = noncesMax; ; left--) {
+      if (this.#nonce === undefined) await this.#send("HEAD", this.#newNonce);
+      const who = this.#account === undefined ? { jwk: createPublicKey(this.#key).export({ format: "jwk" }) } : { kid: this.#account };
+      const signed = await new FlattenedSign(Buffer.from(payload === undefined ? "" : JSON.stringify(payload)))
+        .setProtectedHeader({ alg: "ES256", nonce: this.#nonce, url, ...who })
+        .sign(this.#key);
+      const reply = await this.#send("POST", url, JSON.stringify(signed));
+      if (reply.status < 300) return reply;
+      if (left === 1 || reply.body.type !== "urn:ietf:params:acme:error:badNonce")
+        throw new Error(`the ACME server refuses: ${reply.body.detail ?? `status ${reply.status}`}`);
+    }
+  }
+
+  async awaitStatus(url: string | undefined, wanted: string): Promise<Resource> {
+    for (let pauseMs = pollMs.first; ; pauseMs *= 2) {
+      const { body, headers } = await this.post(url);
+      if (body.status === wanted) return body;
+      const problem = body.error ?? body.challenges?.find(({ error }) => error !== undefined)?.error;
+      if (body.status !== "pending" && body.status !== "processing")
+        throw new Error(`the ACME server does not accept ${this.#order.host}: ${problem?.detail ?? body.status}`);
+      const askedMs = 1_000 * Number(headers["retry-after"]) || 0;
+      await sleep(Math.min(pollMs.max, Math.max(pauseMs, askedMs)), undefined, { signal: this.#order.signal });
+    }
+  }
+
+  async #send(method: string, url: string | undefined, content?: string): Promise<Reply> {
+    const { server, signal } = this.#order;
+    if (url?.startsWith("https://") !== true) throw new Error("the ACME server's answer lacks an https URL");
+    const headers = { "user-agent": "aether", ...(content !== undefined && { "content-type": "application/jose+json" }) };
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request(url, { method, headers, signal, ca: server.ca ?? undefined }, resolve)
+        .on("error", ({ message }) => reject(new Error(`cannot reach ${new URL(url).host}: ${message}`)))
+        .end(content);
+    });
+    let text = "";
+    for await (const part of response.setEncoding("utf8"))
+      if ((text += String(part)).length > replyCharsMax) throw new Error("the ACME server's answer is too long");
+    this.#nonce = response.headers["replay-nonce"]?.toString();
+    const isJson = text !== "" && response.headers["content-type"]?.includes("json") === true;
+    return { status: response.statusCode ?? 0, headers: response.headers, text, body: isJson ? (JSON.parse(text) as Resource) : {} };
+  }
+}

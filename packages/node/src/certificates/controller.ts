@@ -1,0 +1,133 @@
+/** The leader obtains and renews the certificates of hosts, once for all entrances. Keys leave it only as sealed secrets. */
+import { generateKeyPairSync } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { acmeId, FailCertificate, PublishChallenge, RecordAcmeAccount, RecordCertificate } from "@aether/core/certificate/commands";
+import { hostCharsMax } from "@aether/core/certificate/decide";
+import { acmeAccountPath, acmeServers, certificates, renewalAt, type CertificateRow } from "@aether/core/certificate/state";
+import { challengeTopic } from "@aether/core/certificate/view";
+import { shownEntrances } from "@aether/core/entrance/routes";
+import type { Command } from "@aether/core/kernel/command";
+import { sealedAt, secrets } from "@aether/core/secret/state";
+import { normalPem } from "../agent/entrance/pem.ts";
+import type { ClusterCa } from "../identity/cluster-ca.ts";
+import type { ControllerContext, NodeController, Reconciler } from "../runner/controller.ts";
+import type { Keyring } from "../secrets/keyring.ts";
+import { seal, unseal } from "../secrets/seal.ts";
+import type { Question, Reply } from "../sessions/questions.ts";
+
+export interface CertificatePorts {
+  readonly keyring: Keyring;
+  readonly authority: () => Promise<Pick<ClusterCa, "issueEdge">>;
+  readonly askAgents: (question: Question) => Promise<readonly Reply[]>;
+}
+
+const atOnce = 4;
+const clusterDays = 90;
+const [orderMs, publishMs, lookMs] = [180_000, 20_000, 3_600_000];
+/** After any attempt, so that an issuer of very short certificates is not asked without pause. */
+const restMs = 1_000;
+
+export const certificateIssuer = (p: CertificatePorts): NodeController => ({
+  name: "issue-certificates",
+  watches: [certificates.name, acmeServers.name, secrets.name],
+  start: (context) => new Issuer(p, context),
+});
+
+class Issuer implements Reconciler {
+  readonly #p: CertificatePorts;
+  readonly #context: ControllerContext;
+  readonly #stopping = new AbortController();
+  /** By host. */
+  readonly #running = new Map<string, Promise<void>>();
+
+  constructor(p: CertificatePorts, context: ControllerContext) {
+    this.#p = p;
+    this.#context = context;
+  }
+
+  async reconcile(_wakeup: unknown, now: number): Promise<readonly Command[]> {
+    const { world, wake, wakeIn } = this.#context;
+    if (world.count(certificates) === 0) return [];
+    const keyId = (await this.#p.keyring())[0].id;
+    const issuers = { cluster: `cluster ${keyId}`, acme: world.get(acmeServers, acmeId)?.row.directory ?? "" };
+    for (const { id: host, row } of world.all(certificates)) {
+      const { source } = row;
+      if (source === "secret" || this.#running.has(host)) continue;
+      const waitMs = renewalAt(row, issuers[source]) - now;
+      if (waitMs > 0) wakeIn(Math.min(waitMs, lookMs));
+      if (waitMs > 0 || this.#running.size >= atOnce) continue;
+      const attempt = this.#attempt(host, { ...row, source }, issuers[source]).finally(() => {
+        this.#running.delete(host);
+        wake();
+      });
+      this.#running.set(host, attempt);
+    }
+    return [];
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    await Promise.all(this.#running.values());
+  }
+
+  async #attempt(host: string, { source, secret }: CertificateRow & { readonly source: "cluster" | "acme" }, issuer: string): Promise<void> {
+    const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(orderMs)]);
+    try {
+      if (host.length > hostCharsMax) throw new Error(`the host has more than ${hostCharsMax} characters`);
+      const pem = normalPem(source === "acme" ? await this.#fromAcme(host, signal) : await this.#fromCluster(host));
+      if ("fault" in pem) throw new Error(`what was issued is unusable: ${pem.fault}`);
+      const [notBefore, notAfter] = [Date.parse(pem.leaf.validFrom), Date.parse(pem.leaf.validTo)];
+      const sealed = seal((await this.#p.keyring())[0], secret, Buffer.from(pem.chain + pem.key));
+      await this.#submit(RecordCertificate.of(host, { source, issuer, notBefore, notAfter, sealed }));
+    } catch (error) {
+      const message = signal.aborted ? "the issuer has not finished in time" : (error as Error).message;
+      await this.#context.submit(FailCertificate.of(host, { issuer, message }));
+    }
+    await sleep(restMs, undefined, { signal: this.#stopping.signal }).catch(() => undefined);
+  }
+
+  async #fromCluster(host: string): Promise<string> {
+    const { certificate, key } = await (await this.#p.authority()).issueEdge([host], clusterDays);
+    return `${certificate}\n${key}`;
+  }
+
+  async #fromAcme(host: string, signal: AbortSignal): Promise<string> {
+    const server = this.#context.world.get(acmeServers, acmeId)?.row;
+    if (server === undefined) throw new Error("no ACME server is named; see: aether tls acme --help");
+    const [{ obtainCertificate }, accountKey] = await Promise.all([import("./acme.ts"), this.#accountKey()]);
+    const publish = async (challenge: { readonly token: string; readonly answer: string }): Promise<void> => {
+      await this.#submit(PublishChallenge.of(host, { challenge }));
+      await this.#awaitEntrances(challenge.token, signal);
+    };
+    return obtainCertificate({ server, accountKey, host, publish, signal });
+  }
+
+  /** The server may come through any of them. */
+  async #awaitEntrances(token: string, signal: AbortSignal): Promise<void> {
+    for (const end = performance.now() + publishMs; ; await sleep(200, undefined, { signal })) {
+      const names = shownEntrances(this.#context.world).flatMap(({ node, state }) => (state === "serving" ? [node] : []));
+      const replies = names.length === 0 ? [] : await this.#p.askAgents({ names, topic: challengeTopic, body: token, withinMs: 2_000 });
+      const late = names.filter((node) => !replies.some(({ name, body }) => name === node && body === true));
+      if (names.length > 0 && late.length === 0) return;
+      if (performance.now() >= end) throw new Error(names.length === 0 ? "no entrance serves" : `${late.join(", ")} did not take the challenge`);
+    }
+  }
+
+  async #accountKey(): Promise<string> {
+    const [{ world }, keys] = [this.#context, await this.#p.keyring()];
+    if (sealedAt(world, acmeAccountPath) === undefined) {
+      const pem = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" });
+      await this.#submit(RecordAcmeAccount.of(acmeId, { sealed: seal(keys[0], acmeAccountPath, Buffer.from(pem)) }));
+    }
+    const sealed = sealedAt(world, acmeAccountPath);
+    const key = keys.find(({ id }) => id === sealed?.keyId);
+    const value = sealed && key && unseal(key, acmeAccountPath, sealed);
+    if (!value) throw new Error(`the account's key cannot be read; for a new account: aether secret remove ${acmeAccountPath}`);
+    return value.toString();
+  }
+
+  async #submit(command: Command): Promise<void> {
+    const answer = await this.#context.submit(command);
+    if (!answer.ok) throw new Error(answer.rejection.message);
+  }
+}

@@ -1,0 +1,60 @@
+/** Keeps the machines of entrances behind the cloud's load balancers that they name, and leaves others' targets alone. */
+import { clusterLabels } from "@aether/cloud/labels";
+import type { InstanceId } from "@aether/cloud/provider";
+import { agents, standingOf } from "@aether/core/agent/state";
+import { balancers, RecordBalancer, WantBalancerTargets } from "@aether/core/entrance/balancer";
+import { entrances } from "@aether/core/entrance/state";
+import { instances } from "@aether/core/instance/state";
+import { isSameJson } from "@aether/core/kernel/canonical-json";
+import type { World } from "@aether/core/kernel/world";
+import { lookEveryMs, type BalancerParts } from "./balancer.ts";
+import { ask, later, nothing } from "./calls.ts";
+import type { PeriodicTask } from "./executor.ts";
+
+/** `membersBalancer`: that of `[cloud] load_balancer`. */
+type Parts = Omit<BalancerParts, "balancer"> & { readonly membersBalancer: string | null };
+
+export function entranceBalancers(p: Parts): PeriodicTask {
+  let nextLook = 0;
+  return {
+    name: "load balancers of entrances",
+    nextAt: () => nextLook,
+    due: () => {
+      const isLook = p.now() >= nextLook;
+      const open = [...desiredTargets(p.world)].filter(([name, targets]) => {
+        const row = p.world.get(balancers, name)?.row;
+        return isLook || row?.isDone !== true || !isSameJson(row.targets, targets);
+      });
+      if (open.length === 0) return null;
+      return async (signal) => {
+        let isDone = true;
+        for (const [name, targets] of open) isDone = (await reconcile(p, name, targets, signal)) && isDone;
+        if (isLook) nextLook = p.now() + lookEveryMs;
+        return isDone ? nothing : later(null);
+      };
+    },
+  };
+}
+
+/** Whether a proxy answers is left to the balancer's own health check, which is faster and needs no leader. */
+function desiredTargets(world: World): ReadonlyMap<string, readonly string[]> {
+  const desired = new Map([...world.all(balancers)].map(({ id }) => [id, new Array<string>()]));
+  for (const { id: node, row } of world.all(entrances)) {
+    const [agent, machine] = [world.get(agents, node)?.row, world.get(instances, node)?.row];
+    const isOnDuty = !row.closing && agent?.duty === "on-duty" && standingOf(agent) === "active";
+    if (!isOnDuty || machine?.state !== "enrolled" || machine.id === null) continue;
+    for (const name of new Set(row.settings.loadBalancers)) desired.set(name, [...(desired.get(name) ?? []), machine.id].toSorted());
+  }
+  return desired;
+}
+
+/** Intent, the vendor's work, receipt. */
+async function reconcile(p: Parts, name: string, targets: readonly string[], signal: AbortSignal): Promise<boolean> {
+  const record = async (fault: string, isDone = fault === "" || (targets.length === 0 && name === p.membersBalancer)) =>
+    (await p.submit(RecordBalancer.of(name, { targets, isDone, fault }))).ok && isDone;
+  if (!(await p.submit(WantBalancerTargets.of(name, { targets }))).ok) return false;
+  if (p.loadBalancers === undefined) return record(`${p.provider} has no load balancers`, targets.length === 0);
+  if (name === p.membersBalancer) return record("it is the members' load balancer; the entrances need one of their own");
+  const asked = await ask(p.loadBalancers.reconcile(name, clusterLabels(p.cluster), targets as readonly InstanceId[]), signal);
+  return asked.ok ? record("") : record(asked.error.message, targets.length === 0 && asked.error._tag === "NotFound");
+}
