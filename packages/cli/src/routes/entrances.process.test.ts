@@ -1,18 +1,23 @@
 /** Traffic through both proxies of a local cluster. The tests build on each other. */
 import { once } from "node:events";
+import { writeFileSync } from "node:fs";
 import { Agent } from "node:http";
 import { createServer } from "node:net";
+import { join } from "node:path";
+import { connect } from "node:tls";
 import { afterAll, describe, expect, it } from "vitest";
 import type { EntranceShown } from "@aether/core/entrance/routes";
 import { SetRouting } from "@aether/core/routing/commands";
 import type { RoutingShown } from "@aether/core/routing/routes";
-import type { Routing } from "@aether/core/routing/spec";
+import type { Routing, Tls } from "@aether/core/routing/spec";
 import { haproxyObstacle } from "@aether/node/agent/entrance/haproxy/haproxy";
 import { freePort, get, routingOf, sideOf, startInstance } from "@aether/node/agent/entrance/testing/instance";
+import { deriveCa } from "@aether/node/identity/cluster-ca";
 import { connectContext } from "../context/connection.ts";
 import { chooseContext, readContexts } from "../context/contexts.ts";
 import { exit } from "../shell/failure.ts";
 import { Operator } from "../testing/operator.ts";
+import { hasPebble, startPebble } from "./testing/pebble.ts";
 
 const installed = (await haproxyObstacle()) === null ? "haproxy" : "builtin";
 const operator = new Operator("entrances", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
@@ -85,8 +90,60 @@ describe("entrances", () => {
     await expect.poll(behind).toEqual([]);
     expect(await answers()).toEqual(["b", "b"]);
   });
+});
 
-  it("say why one cannot listen, and close", async () => {
+/** The serial numbers that the entrances show for this name, if this authority has signed for it. */
+const serials = (servername: string, ca: string) =>
+  Promise.all(
+    entrances.map(
+      ({ host, settings }) =>
+        new Promise<string>((resolve) => {
+          const socket = connect({ host, port: settings.httpsPort, servername, ca }).on("error", () => resolve("none"));
+          socket.on("secureConnect", () => resolve(socket.end().getPeerX509Certificate()?.serialNumber ?? "none"));
+        }),
+    ),
+  );
+
+async function oneNewCertificate(host: string, ca: string, before = "none"): Promise<string> {
+  const isNew = ([first, second]: string[]): boolean => first === second && first !== before && first !== "none";
+  await expect.poll(async () => isNew(await serials(host, ca))).toBe(true);
+  return (await serials(host, ca))[0] ?? "";
+}
+
+describe("all entrances show one certificate", () => {
+  const secure = (host: string, tls: Tls) => route(routingOf([sideOf("b", 10_000, b)], { routes: [{ host, path: "/", tls }] }));
+
+  it("of the cluster's authority", async () => {
+    await secure("shop.test", "cluster");
+    await oneNewCertificate("shop.test", await aether("tls ca"));
+  });
+
+  it("of one's own, and follow its secret", async () => {
+    const [ca, file] = [await deriveCa("s".repeat(32), "own"), join(operator.folder, "own.pem")];
+    await secure("own.test", { secret: "tls/own" });
+    let serial = "none";
+    for (const _ of [1, 2]) {
+      const { certificate, key } = await ca.issueEdge(["own.test"], 9);
+      writeFileSync(file, `${certificate}\n${key}`);
+      await aether(`secret set tls/own @${file}`);
+      serial = await oneNewCertificate("own.test", ca.certificate, serial);
+    }
+  });
+
+  it.skipIf(!hasPebble)("of an ACME server, and renew it", async () => {
+    const { directory, caFile, root } = await startPebble(operator.folder, entrances[0]?.settings.httpPort ?? 0);
+    await secure("acme.test", "acme");
+    await expect.poll(() => aether("tls list")).toContain("no ACME server is named");
+    await aether(`tls acme ${directory} --agree-terms --email ops@example.com --ca ${caFile}`);
+    const first = await oneNewCertificate("acme.test", root).catch(async () => expect.fail(await aether("tls list")));
+    expect(await aether("tls renew acme.test")).toContain("lasts until");
+    await oneNewCertificate("acme.test", root, first);
+    expect(await aether("events")).not.toContain("PRIVATE KEY");
+  });
+});
+
+describe("an entrance", () => {
+  it("says why it cannot listen, and closes", async () => {
     const port = await freePort();
     const other = createServer().listen(port, "127.0.0.2");
     await once(other, "listening");

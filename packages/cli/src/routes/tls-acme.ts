@@ -9,7 +9,8 @@ import { withEntrances } from "./entrances.ts";
 
 /** `aether tls acme DIRECTORY`. */
 export const run: Run = async (call, shell) => {
-  if (!call.switched("agree-terms")) throw usage("an account needs your agreement to the server's terms of service", "read them, then add --agree-terms");
+  if (!call.switched("agree-terms"))
+    throw usage("an account needs your agreement to the server's terms of service", "read them, then add --agree-terms");
   const [directory, email, file] = [call.arg("directory"), call.text("email") ?? null, call.text("ca")];
   const ca = file === undefined ? null : await authoritiesIn(file);
   return withEntrances(call, shell, async ({ api }) => {
@@ -27,6 +28,9 @@ async function authoritiesIn(file: string): Promise<string> {
     const blocks = ("text" in decoded ? decoded.text : "").match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
     return (blocks ?? [bytes]).map((block) => new X509Certificate(block).toString()).join("");
   } catch {
-    throw usage(`--ca ${file} is missing, or holds no certificate`, "name the file of the authority's certificate, in PEM or DER");
+    throw usage(
+      `--ca ${file} is missing, or holds no certificate`,
+      "name the file of the authority's certificate, in PEM or DER",
+    );
   }
 }

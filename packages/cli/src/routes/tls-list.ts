@@ -8,7 +8,8 @@ import { printResult } from "../shell/result.ts";
 import { renderTable, type Column } from "../shell/table.ts";
 import { readEntrances, warnOf, withEntrances } from "./entrances.ts";
 
-export const readCertificates = (api: Api) => api.call<{ readonly certificates: readonly HostCertificate[] }>("GET", apiPaths.tls.list);
+export const readCertificates = (api: Api) =>
+  api.call<{ readonly certificates: readonly HostCertificate[] }>("GET", apiPaths.tls.list);
 export const dayOf = (time: number | null): string => (time === null ? "-" : new Date(time).toISOString().slice(0, 10));
 
 const columns: readonly Column<HostCertificate>[] = [
@@ -25,7 +26,8 @@ export const run: Run = (call, shell) =>
     const [found, { entrances }] = await Promise.all([readCertificates(api), readEntrances(api)]);
     const table = renderTable(columns, found.certificates, call.output === "wide", shell.columns).trimEnd();
     printResult(call, shell, found, found.certificates.length === 0 ? "no route has TLS" : table);
-    for (const { host, message } of found.certificates) if (message !== "") shell.err(`warning: ${host}: ${printable(message)}\n`);
+    for (const { host, message } of found.certificates)
+      if (message !== "") shell.err(`warning: ${host}: ${printable(message)}\n`);
     warnOf(entrances, shell);
     return exit.done;
   });

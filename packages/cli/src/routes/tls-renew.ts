@@ -17,10 +17,12 @@ export const run: Run = (call, shell) =>
     const found = await waitFor(waiting, async () => {
       const one = (await readCertificates(api)).certificates.find((other) => other.host === host);
       if (one === undefined) throw new Failure(exit.notFound, `no route of ${host} has TLS any more`, "see: aether routes list");
-      if (one.state === "failed") throw new Failure(exit.failed, printable(one.message), "the cluster keeps trying; see: aether tls list");
+      if (one.state === "failed")
+        throw new Failure(exit.failed, printable(one.message), "the cluster keeps trying; see: aether tls list");
       return one.state === "issued" || one.state === "given" ? { ready: one } : { waiting: "its issuer has not finished" };
     });
-    const words = found.state === "given" ? "the entrances read its secret again" : `its certificate lasts until ${dayOf(found.notAfter)}`;
+    const words =
+      found.state === "given" ? "the entrances read its secret again" : `its certificate lasts until ${dayOf(found.notAfter)}`;
     printResult(call, shell, found, `${host}: ${words}`);
     return exit.done;
   });

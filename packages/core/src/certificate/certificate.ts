@@ -36,5 +36,10 @@ export const acme = defineNoun({
     })),
   ],
   evolve: (_row, { server }) => server,
-  backup: declaredBackup("acme", AcmeServer, (id, server) => AcmeServerSet.of(id, { server }), () => "certificates that it issued need renewal"),
+  backup: declaredBackup(
+    "acme",
+    AcmeServer,
+    (id, server) => AcmeServerSet.of(id, { server }),
+    () => "certificates that it issued need renewal",
+  ),
 });

@@ -7,7 +7,14 @@ import { routings } from "../routing/state.ts";
 import { SecretRemoved, SecretSet } from "../secret/events.ts";
 import { sealedAt, secrets } from "../secret/state.ts";
 import { inTenant } from "../workload-spec/secrets.ts";
-import { FailCertificate, PublishChallenge, RecordAcmeAccount, RecordCertificate, RenewCertificate, SyncCertificate } from "./commands.ts";
+import {
+  FailCertificate,
+  PublishChallenge,
+  RecordAcmeAccount,
+  RecordCertificate,
+  RenewCertificate,
+  SyncCertificate,
+} from "./commands.ts";
 import * as events from "./events.ts";
 import { acmeAccountPath, certificates, pathOf } from "./state.ts";
 
@@ -17,14 +24,20 @@ const ifWanted = (world: World, host: string, event: DomainEvent) =>
 
 export const certificateRules = [
   SyncCertificate.decidedBy((world, { id }) => ({ events: syncEvents(world, id) })),
-  PublishChallenge.decidedBy((world, { id, challenge }) => ifWanted(world, id, events.CertificateChallenged.of(id, { challenge }))),
-  FailCertificate.decidedBy((world, { id, issuer, message }) => ifWanted(world, id, events.CertificateFailed.of(id, { issuer, message }))),
+  PublishChallenge.decidedBy((world, { id, challenge }) =>
+    ifWanted(world, id, events.CertificateChallenged.of(id, { challenge })),
+  ),
+  FailCertificate.decidedBy((world, { id, issuer, message }) =>
+    ifWanted(world, id, events.CertificateFailed.of(id, { issuer, message })),
+  ),
   RenewCertificate.decidedBy((world, { id }) => ifWanted(world, id, events.CertificateRenewalOrdered.of(id, {}))),
   RecordCertificate.decidedBy((world, { id, source, sealed, issuer, notBefore, notAfter }) => {
     const row = world.get(certificates, id)?.row;
     if (row?.source !== source) return reject("stale", `${id} wants another certificate by now`);
     const revision = (world.get(secrets, row.secret)?.row.changes[0].revision ?? 0) + 1;
-    return { events: [SecretSet.of(row.secret, { sealed }), events.CertificateIssued.of(id, { issuer, notBefore, notAfter, revision })] };
+    return {
+      events: [SecretSet.of(row.secret, { sealed }), events.CertificateIssued.of(id, { issuer, notBefore, notAfter, revision })],
+    };
   }),
   RecordAcmeAccount.decidedBy((world, { sealed }) => ({
     events: sealedAt(world, acmeAccountPath) === undefined ? [SecretSet.of(acmeAccountPath, { sealed })] : [],
@@ -40,7 +53,8 @@ function wantedOf(world: World, host: string): events.Wanted | undefined {
     const tls = row.routing.routes.filter(isHttp).find((route) => route.host === host && route.tls !== undefined)?.tls;
     if (tls === undefined) continue;
     const { tenant } = row.routing;
-    const [source, secret] = typeof tls === "string" ? [tls, issuedPath(host)] : (["secret", inTenant(tls.secret, tenant)] as const);
+    const [source, secret] =
+      typeof tls === "string" ? [tls, issuedPath(host)] : (["secret", inTenant(tls.secret, tenant)] as const);
     const held = world.get(secrets, pathOf(secret))?.row;
     return { source, tenant, routing, secret, revision: held?.sealed == null ? 0 : held.changes[0].revision };
   }
@@ -67,7 +81,10 @@ export const certificateController: Controller = {
       ...changedIds(wakeup, secrets.name).flatMap((path) => world.by(certificates, "secret", path)),
     ];
     const routes = changed.flatMap((id) => world.get(routings, id)?.row.routing.routes.filter(isHttp) ?? []);
-    const hosts = new Set([...known.map(({ id }) => id), ...routes.flatMap(({ host, tls }) => (tls === undefined ? [] : [host]))]);
+    const hosts = new Set([
+      ...known.map(({ id }) => id),
+      ...routes.flatMap(({ host, tls }) => (tls === undefined ? [] : [host])),
+    ]);
     return [...hosts].toSorted().flatMap((host) => (syncEvents(world, host).length === 0 ? [] : [SyncCertificate.of(host, {})]));
   },
 };

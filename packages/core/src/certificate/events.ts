@@ -25,7 +25,11 @@ export const issued = { issuer: Issuer, notBefore: Timestamp, notAfter: Timestam
 export const failed = { issuer: Issuer, message: diagnostic(500) };
 
 export const CertificateWanted = defineEvent({ ...first, type: "HostCertificateWanted", fields: { wanted: Wanted } });
-export const CertificateChallenged = defineEvent({ ...first, type: "HostCertificateChallenged", fields: { challenge: Challenge } });
+export const CertificateChallenged = defineEvent({
+  ...first,
+  type: "HostCertificateChallenged",
+  fields: { challenge: Challenge },
+});
 /** In the entry that sets its secret to this revision. */
 export const CertificateIssued = defineEvent({ ...first, type: "HostCertificateIssued", fields: { ...issued, revision: Index } });
 export const CertificateFailed = defineEvent({ ...first, type: "HostCertificateFailed", fields: failed });

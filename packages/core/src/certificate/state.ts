@@ -5,7 +5,12 @@ import type { AcmeServer, CertificateEvent, Wanted } from "./events.ts";
 import type { CertificateView } from "./view.ts";
 
 export interface CertificateRow extends Wanted {
-  readonly issued: { readonly issuer: string; readonly notBefore: number; readonly notAfter: number; readonly revision: number } | null;
+  readonly issued: {
+    readonly issuer: string;
+    readonly notBefore: number;
+    readonly notAfter: number;
+    readonly revision: number;
+  } | null;
   readonly challenge: CertificateView["challenge"];
   /** `count`: in a row, with this issuer. */
   readonly failure: { readonly issuer: string; readonly message: string; readonly count: number; readonly at: number } | null;
@@ -35,7 +40,11 @@ export function renewalAt({ issued, failure, isOrdered, revision }: CertificateR
   return Math.max(due, failure?.issuer === issuer ? failure.at + retryMs(failure.count) : 0);
 }
 
-export function evolveCertificate(row: CertificateRow | undefined, event: CertificateEvent, { at }: EventContext): CertificateRow | undefined {
+export function evolveCertificate(
+  row: CertificateRow | undefined,
+  event: CertificateEvent,
+  { at }: EventContext,
+): CertificateRow | undefined {
   if (event.type === "HostCertificateWanted") {
     const fresh = { issued: null, challenge: null, failure: null, orders: 0, isOrdered: false };
     return { ...(row?.secret === event.wanted.secret ? row : fresh), ...event.wanted };
@@ -46,11 +55,22 @@ export function evolveCertificate(row: CertificateRow | undefined, event: Certif
       return { ...row, challenge: event.challenge };
     case "HostCertificateIssued": {
       const { issuer, notBefore, notAfter, revision } = event;
-      return { ...row, revision, issued: { issuer, notBefore, notAfter, revision }, challenge: null, failure: null, isOrdered: false };
+      return {
+        ...row,
+        revision,
+        issued: { issuer, notBefore, notAfter, revision },
+        challenge: null,
+        failure: null,
+        isOrdered: false,
+      };
     }
     case "HostCertificateFailed": {
       const { issuer, message } = event;
-      return { ...row, challenge: null, failure: { issuer, message, count: row.failure?.issuer === issuer ? row.failure.count + 1 : 1, at } };
+      return {
+        ...row,
+        challenge: null,
+        failure: { issuer, message, count: row.failure?.issuer === issuer ? row.failure.count + 1 : 1, at },
+      };
     }
     case "HostCertificateRenewalOrdered":
       return { ...row, failure: null, orders: row.orders + 1, isOrdered: row.source !== "secret" };

@@ -15,7 +15,11 @@ export const entranceRules = [
     if (row?.closing === false && isSameJson(row.settings, settings)) return { events: [] };
     if (row === undefined && world.count(entrances) >= entrancesMax)
       return reject("too_many", `the cluster has ${entrancesMax} entrances`, "close one first: aether entrance close NODE");
-    return unfitNode(world, id) ?? unfitForBalancers(world, id, settings) ?? unfitSettings(world, id, settings) ?? { events: [EntranceOpened.of(id, { settings })] };
+    return (
+      unfitNode(world, id) ??
+      unfitForBalancers(world, id, settings) ??
+      unfitSettings(world, id, settings) ?? { events: [EntranceOpened.of(id, { settings })] }
+    );
   }),
   CloseEntrance.decidedBy((world, { id }) => {
     const row = world.get(entrances, id)?.row;

@@ -54,7 +54,11 @@ export const entrance = defineNoun({
   view: {
     to: "self",
     needs: () => EntranceOpened.level,
-    render: ({ settings: { loadBalancers: _leaders, ...settings }, closing, opened }): EntranceView => ({ ...settings, closing, opened }),
+    render: ({ settings: { loadBalancers: _leaders, ...settings }, closing, opened }): EntranceView => ({
+      ...settings,
+      closing,
+      opened,
+    }),
     receipt: ReportEntrance.type,
   },
 });

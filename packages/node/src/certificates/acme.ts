@@ -1,10 +1,8 @@
 /** Obtains a certificate from an ACME server with the HTTP-01 challenge (RFC 8555, sections 6, 7 and 8.3). */
-import "reflect-metadata";
 import { createPrivateKey, createPublicKey, webcrypto, type KeyObject } from "node:crypto";
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { request } from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
-import * as x509 from "@peculiar/x509";
 import { calculateJwkThumbprint, FlattenedSign } from "jose";
 import type { AcmeServer } from "@aether/core/certificate/events";
 
@@ -58,6 +56,8 @@ export async function obtainCertificate(order: AcmeOrder): Promise<string> {
     await session.awaitStatus(url, "valid");
   }
   await session.awaitStatus(placed.headers.location, "ready");
+  await import("reflect-metadata");
+  const x509 = await import("@peculiar/x509");
   const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
   const keys = await webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
   const extensions = [new x509.SubjectAlternativeNameExtension([{ type: "dns", value: host }], true)];
@@ -97,7 +97,8 @@ class Session {
   async post(url: string | undefined, payload?: object): Promise<Reply> {
     for (let left = noncesMax; ; left--) {
       if (this.#nonce === undefined) await this.#send("HEAD", this.#newNonce);
-      const who = this.#account === undefined ? { jwk: createPublicKey(this.#key).export({ format: "jwk" }) } : { kid: this.#account };
+      const who =
+        this.#account === undefined ? { jwk: createPublicKey(this.#key).export({ format: "jwk" }) } : { kid: this.#account };
       const signed = await new FlattenedSign(Buffer.from(payload === undefined ? "" : JSON.stringify(payload)))
         .setProtectedHeader({ alg: "ES256", nonce: this.#nonce, url, ...who })
         .sign(this.#key);
@@ -134,6 +135,11 @@ class Session {
       if ((text += String(part)).length > replyCharsMax) throw new Error("the ACME server's answer is too long");
     this.#nonce = response.headers["replay-nonce"]?.toString();
     const isJson = text !== "" && response.headers["content-type"]?.includes("json") === true;
-    return { status: response.statusCode ?? 0, headers: response.headers, text, body: isJson ? (JSON.parse(text) as Resource) : {} };
+    return {
+      status: response.statusCode ?? 0,
+      headers: response.headers,
+      text,
+      body: isJson ? (JSON.parse(text) as Resource) : {},
+    };
   }
 }

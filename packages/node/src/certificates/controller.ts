@@ -1,7 +1,13 @@
 /** The leader obtains and renews the certificates of hosts, once for all entrances. Keys leave it only as sealed secrets. */
 import { generateKeyPairSync } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { acmeId, FailCertificate, PublishChallenge, RecordAcmeAccount, RecordCertificate } from "@aether/core/certificate/commands";
+import {
+  acmeId,
+  FailCertificate,
+  PublishChallenge,
+  RecordAcmeAccount,
+  RecordCertificate,
+} from "@aether/core/certificate/commands";
 import { hostCharsMax } from "@aether/core/certificate/decide";
 import { acmeAccountPath, acmeServers, certificates, renewalAt, type CertificateRow } from "@aether/core/certificate/state";
 import { challengeTopic } from "@aether/core/certificate/view";
@@ -70,7 +76,11 @@ class Issuer implements Reconciler {
     await Promise.all(this.#running.values());
   }
 
-  async #attempt(host: string, { source, secret }: CertificateRow & { readonly source: "cluster" | "acme" }, issuer: string): Promise<void> {
+  async #attempt(
+    host: string,
+    { source, secret }: CertificateRow & { readonly source: "cluster" | "acme" },
+    issuer: string,
+  ): Promise<void> {
     const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(orderMs)]);
     try {
       if (host.length > hostCharsMax) throw new Error(`the host has more than ${hostCharsMax} characters`);
@@ -106,10 +116,12 @@ class Issuer implements Reconciler {
   async #awaitEntrances(token: string, signal: AbortSignal): Promise<void> {
     for (const end = performance.now() + publishMs; ; await sleep(200, undefined, { signal })) {
       const names = shownEntrances(this.#context.world).flatMap(({ node, state }) => (state === "serving" ? [node] : []));
-      const replies = names.length === 0 ? [] : await this.#p.askAgents({ names, topic: challengeTopic, body: token, withinMs: 2_000 });
+      const replies =
+        names.length === 0 ? [] : await this.#p.askAgents({ names, topic: challengeTopic, body: token, withinMs: 2_000 });
       const late = names.filter((node) => !replies.some(({ name, body }) => name === node && body === true));
       if (names.length > 0 && late.length === 0) return;
-      if (performance.now() >= end) throw new Error(names.length === 0 ? "no entrance serves" : `${late.join(", ")} did not take the challenge`);
+      if (performance.now() >= end)
+        throw new Error(names.length === 0 ? "no entrance serves" : `${late.join(", ")} did not take the challenge`);
     }
   }
 

@@ -43,7 +43,8 @@ function desiredTargets(world: World): ReadonlyMap<string, readonly string[]> {
     const [agent, machine] = [world.get(agents, node)?.row, world.get(instances, node)?.row];
     const isOnDuty = !row.closing && agent?.duty === "on-duty" && standingOf(agent) === "active";
     if (!isOnDuty || machine?.state !== "enrolled" || machine.id === null) continue;
-    for (const name of new Set(row.settings.loadBalancers)) desired.set(name, [...(desired.get(name) ?? []), machine.id].toSorted());
+    for (const name of new Set(row.settings.loadBalancers))
+      desired.set(name, [...(desired.get(name) ?? []), machine.id].toSorted());
   }
   return desired;
 }

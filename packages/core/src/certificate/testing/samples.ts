@@ -3,7 +3,9 @@ import * as events from "../events.ts";
 const [host, issuer] = ["shop.example.com", "https://acme.example.com/directory"];
 
 export const samples = [
-  events.CertificateWanted.of(host, { wanted: { source: "acme", tenant: null, routing: "shop", secret: `entrances/issued/${host}`, revision: 0 } }),
+  events.CertificateWanted.of(host, {
+    wanted: { source: "acme", tenant: null, routing: "shop", secret: `entrances/issued/${host}`, revision: 0 },
+  }),
   events.CertificateChallenged.of(host, { challenge: { token: "t0ken", answer: "t0ken.thumbprint" } }),
   events.CertificateIssued.of(host, { issuer, notBefore: 1_795_261_500_000, notAfter: 1_803_037_500_000, revision: 1 }),
   events.CertificateFailed.of(host, { issuer, message: "no entrance serves" }),

@@ -3,15 +3,16 @@ import { BlockList } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { VirtualAddress } from "@aether/core/entrance/settings";
 import { livesFunction } from "../runtime/processes.ts";
-import type { ProxyFolder } from "./proxy-folder.ts";
+import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
 
-const restartMs = 4_000;
+const [startMs, restartMs] = [1_000, 4_000];
 
 /** It ends with the proxy, also without an agent. A keepalived that was killed leaves the address behind. */
 const guardScript = `trap '' HUP
 trap 'leaving=1' TERM INT
 ${livesFunction}
-keepalived --dont-fork --log-console --no-syslog --vrrp --use-file "$PWD/keepalived.conf" --pid "$PWD/vrrp-parent" --vrrp_pid "$PWD/vrrp" 2>keepalived.log &
+keepalived --dont-fork --log-console --no-syslog --vrrp --use-file "$PWD/keepalived.conf" \\
+  --pid "$PWD/vrrp-parent" --vrrp_pid "$PWD/vrrp" 2>keepalived.log &
 child=$!
 while [ -z "$leaving" ] && lives "$1" "$2" && lives "$child"; do sleep 0.2; done 2>/dev/null
 kill -s TERM "$child" 2>/dev/null
@@ -52,12 +53,11 @@ export class VirtualAddressKeeper {
     const isSame = folder.read("virtual.json") === wanted;
     if (isSame && (virtual === undefined || folder.runs("keepalived"))) return [];
     const proxy = folder.leaderOf("proxy");
-    const words = isSame ? folder.lastWordsOf("keepalived") : "";
-    const faults = isSame ? [`keepalived has ended: ${words.endsWith("not found") ? "it is not installed" : words}`] : [];
-    if (isSame && proxy?.pid === this.#spawned.beside && performance.now() < this.#spawned.at + restartMs) return faults;
+    if (isSame && proxy?.pid === this.#spawned.beside && performance.now() < this.#spawned.at + restartMs) return this.#faults();
     await folder.releaseAddress();
     folder.remove("virtual.json");
     if (virtual === undefined || proxy === null) return [];
+    if (process.getuid?.() !== 0) return ["a virtual address needs an agent that runs as root"];
     const device = virtual.interface ?? deviceOf(virtual.address);
     if (device === undefined) return [`no network of the node holds ${virtual.address}; name one with --interface`];
     for (const stale of ["vrrp", "vrrp-parent"]) folder.remove(stale);
@@ -65,7 +65,14 @@ export class VirtualAddressKeeper {
     folder.write("virtual.json", wanted);
     folder.spawn("keepalived", guardScript, [String(proxy.pid), String(proxy.start), virtual.address, device]);
     this.#spawned = { at: performance.now(), beside: proxy.pid };
-    return faults;
+    await waitUntil(() => folder.read("vrrp") !== "" || !folder.runs("keepalived"), startMs);
+    return this.#faults();
+  }
+
+  #faults(): readonly string[] {
+    if (this.#folder.runs("keepalived")) return [];
+    const words = this.#folder.lastWordsOf("keepalived");
+    return [words.endsWith("not found") ? "keepalived is not installed" : `keepalived has ended: ${words}`];
   }
 }
 

@@ -1,0 +1,57 @@
+import { expect, it } from "vitest";
+import { makeHetznerWorld } from "@aether/cloud/testing/hetzner/world";
+import { shownEntrances } from "@aether/core/entrance/routes";
+import { defaultSettings } from "@aether/core/entrance/settings";
+import { entranceBalancers } from "./entrance-balancer.ts";
+import { cluster } from "./testing/fleet-world.ts";
+import { hetzner, settle, worldOf } from "./testing/vendors.ts";
+
+it("a cloud's load balancer holds the entrances on duty that name it, and none at the end", async () => {
+  const vendorWorld = makeHetznerWorld();
+  const { fake, clock } = vendorWorld;
+  const world = await worldOf(
+    { ...hetzner(1), clock, client: (plan) => vendorWorld.client(plan), isRunning: (id) => fake.isRunning(Number(id)) },
+    ["fsn1"],
+  );
+  const { id } = fake.addBalancer("front");
+  world.tasks = ({ loadBalancers, name: provider }, member) => [
+    entranceBalancers({
+      cluster: cluster.name,
+      provider,
+      loadBalancers,
+      membersBalancer: "api",
+      world: world.world,
+      submit: (command) => Promise.resolve(world.submit(command, member)),
+      now: clock.now,
+    }),
+  ];
+  const leader = world.executor(1);
+  const after = async (command: { type: string; id: string }): Promise<readonly string[]> => {
+    expect(world.say(command)).toMatchObject({ ok: true });
+    await settle(world, leader, 6);
+    const behind = fake.balancers.get(id)?.targets.map(({ server }) => String(server.id));
+    return ["n1", "a1", "a2"].filter((node) => behind?.includes(world.rowOf(node)?.id ?? ""));
+  };
+  const open = (node: string, ...loadBalancers: string[]) => ({
+    type: "OpenEntrance",
+    id: node,
+    settings: { ...defaultSettings, loadBalancers },
+  });
+  world.say({ type: "ScaleAgents", id: cluster.name, count: 2 });
+  await settle(world, leader, 20);
+  for (const name of ["a1", "a2"]) {
+    world.joinAgent(name);
+    const state = { version: "0.4.0", level: 4, running: 0, strays: [], refused: [], obeys: null };
+    const stamp = { epoch: { generation: 1, index: world.world.index }, boot: "boot", sequence: 1 };
+    world.say({ type: "ReportAgent", id: name, stamp, state }, { name, role: "agent" });
+  }
+  expect(await after(open("a1", "front"))).toEqual(["a1"]);
+  expect(await after(open("a2", "front"))).toEqual(["a1", "a2"]);
+  expect(await after({ type: "DrainAgent", id: "a1" })).toEqual(["a2"]);
+  expect(await after(open("a2", "api", "absent"))).toEqual([]);
+  expect(shownEntrances(world.world)[1]?.message).toMatch(/api: it is the members' load balancer.*; load balancer absent: ./);
+  await after({ type: "CloseEntrance", id: "a2" });
+  clock.advance(120_000);
+  await settle(world, leader, 6);
+  expect([world.world.count("balancer"), fake.violations]).toEqual([0, []]);
+});
