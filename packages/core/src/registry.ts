@@ -5,8 +5,10 @@ import { agentToken } from "./agent-token/agent-token.ts";
 import { appService, deployment } from "./application/nouns.ts";
 import { artifact } from "./artifact/artifact.ts";
 import { backup } from "./backup-job/backup.ts";
+import { acme, certificate } from "./certificate/certificate.ts";
 import { chassis } from "./chassis/chassis.ts";
 import { cluster } from "./cluster-rules/cluster.ts";
+import { balancer } from "./entrance/balancer.ts";
 import { entrance } from "./entrance/entrance.ts";
 import { fence } from "./fence/fence.ts";
 import { fencing } from "./fencing/fencing.ts";
@@ -69,7 +71,10 @@ const nouns: readonly Noun[] = [
   oidc,
   login,
   entrance,
+  balancer,
   routing,
+  acme,
+  certificate,
   appService,
   deployment,
 ];

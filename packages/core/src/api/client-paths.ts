@@ -214,6 +214,11 @@ export const apiPaths = {
   routings: {
     list: "/v1/routings",
   },
+  tls: {
+    list: "/v1/tls/certificates",
+    renew: (host: string) => `/v1/tls/certificates/${encode(host)}/renew`,
+    setAcme: "/v1/tls/acme",
+  },
   applications: {
     deploy: (name: string) => `/v1/applications/${encode(name)}`,
     list: "/v1/app-services",

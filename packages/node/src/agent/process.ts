@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { agentLevel } from "@aether/core/agent-protocol/endpoint";
 import { bidTopic, type Announcement } from "@aether/core/bid/protocol";
 import { probeTopic, type Probe } from "@aether/core/service/probe";
+import { challengeTopic } from "@aether/core/certificate/view";
 import { trafficTopic } from "@aether/core/routing/counters";
 import { Agent } from "./agent.ts";
 import { ArtifactCache } from "./artifact-cache.ts";
@@ -126,6 +127,7 @@ export class AgentProcess {
         ["log", (body) => answerLog(readLog, body)],
         ["stream", (body) => streams.answer(body, (path) => dialStream(dial, agent.session.member ?? "", agent.access, path))],
         [probeTopic, (body) => answerProbe(body as Probe)],
+        [challengeTopic, entrance.answersChallenge],
         [trafficTopic, (body) => entrance.traffic(body)],
         [bidTopic, (body, withinMs) => work.bid(body as Announcement, withinMs)],
       ]),

@@ -40,6 +40,8 @@ export interface ControllerPorts
   readonly artifacts?: readonly NodeController[];
   /** The simulator has no resolvers. */
   readonly names?: readonly NodeController[];
+  /** The simulator issues none. */
+  readonly certificates?: NodeController;
   /** The simulator has no keys. */
   readonly secrets?: { readonly keyring: Keyring };
   /** The simulator has no files to copy. */
@@ -64,6 +66,7 @@ export function startControllers(ports: ControllerPorts): Runner {
     volumeJobController(p),
     serviceController,
     judgeController(p),
+    ...(p.certificates === undefined ? [] : [p.certificates]),
     fenceController(p),
     ...(p.openEnclosure === undefined ? [] : [chassisController({ ...p, openEnclosure: p.openEnclosure })]),
     powerController({ ...p, handOver: () => handOver(p.member.driver, handOverMs) }),

@@ -13,6 +13,7 @@ import { moveRepository } from "../backup/move-repository.ts";
 import { repositoryFolder, openBackups, remoteOf } from "../backup/service.ts";
 import type { PeerTransport } from "../transport/peer-transport.ts";
 import { clientTls } from "../identity/tls.ts";
+import { certificateIssuer } from "../certificates/controller.ts";
 import { handOver } from "../controllers/handover.ts";
 import { startControllers, type ControllerPorts } from "../controllers/list.ts";
 import type { Runner } from "../runner/runner.ts";
@@ -319,6 +320,7 @@ function controllersOf(
   const { cluster, node } = d.configuration;
   return startControllers({
     ...ports,
+    certificates: certificateIssuer({ ...ports, keyring: ports.secrets.keyring, authority: () => d.tls.authority() }),
     names: [endpointController({ ...ports, timers: systemClock, log: d.log }), feedController({ ...ports, timers: systemClock })],
     registry,
     cluster,

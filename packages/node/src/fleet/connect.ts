@@ -21,6 +21,7 @@ import { makeCall, placesBeside } from "./calls.ts";
 import type { Cloud } from "./executor.ts";
 import type { CloudConnection, CloudRequest } from "./controller.ts";
 import { withJoinVersion } from "./join-version.ts";
+import { entranceBalancers } from "./entrance-balancer.ts";
 import { makeOrphanScan } from "./orphan-scan.ts";
 
 export interface ConnectParts extends CloudRequest {
@@ -120,20 +121,18 @@ function cloudOf(p: ConnectParts, settings: CloudSettings, provider: CloudProvid
   const hasOtherPlace = placesBeside(world, places);
   const isAwake = async (address: string) => (await lookAtAddress(address, cluster.id)).is === "member";
   const parts = { compute: provider.compute, joins, enrol, seeds, dialAt, hasOtherPlace, isAwake };
-  const balancer =
-    settings.loadBalancer === null
-      ? []
-      : [
-          makeBalancer({
-            cluster: cluster.name,
-            provider: settings.provider,
-            balancer: settings.loadBalancer,
-            loadBalancers: provider.loadBalancers,
-            world,
-            submit,
-            now,
-          }),
-        ];
+  const balancing = {
+    cluster: cluster.name,
+    provider: settings.provider,
+    loadBalancers: provider.loadBalancers,
+    world,
+    submit,
+    now,
+  };
+  const balancer = [
+    ...(settings.loadBalancer === null ? [] : [makeBalancer({ ...balancing, balancer: settings.loadBalancer })]),
+    entranceBalancers({ ...balancing, membersBalancer: settings.loadBalancer }),
+  ];
   return {
     settings: { ...places, healAfterMs: settings.healAfterMs, pace },
     specDigest: (who) => specDigest(joins.specOf(who)),

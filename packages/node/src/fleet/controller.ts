@@ -1,5 +1,6 @@
 /** The controller of a cluster's cloud machines: connects to the cloud when this member leads, and again when the settings change. */
 import { clusters, theCluster } from "@aether/core/cluster/state";
+import { entrances } from "@aether/core/entrance/state";
 import { RaiseInstanceCondition, ResolveInstanceCondition } from "@aether/core/instance-condition/commands";
 import { managesInstances } from "@aether/core/fleet/plan";
 import { conditionsOf, instanceConditions } from "@aether/core/instance-condition/state";
@@ -42,7 +43,7 @@ const reconnectMs = 60_000;
 
 export const instanceController = (p: InstanceControllerParts): NodeController => ({
   name: "instances",
-  watches: [clusters.name, instanceConditions.name, ...plannedNouns],
+  watches: [clusters.name, instanceConditions.name, entrances.name, ...plannedNouns],
   // Also the least time between two calls about one node.
   gapMs: 500,
   start: (context) => new InstanceReconciler(p, context),
