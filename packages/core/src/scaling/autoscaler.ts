@@ -1,0 +1,54 @@
+/** Both tiers for one service. The leader and the replay of traces run this same code. */
+import { Forecast } from "./forecast.ts";
+import { minuteMs, minuteOf, type History } from "./history.ts";
+import type { Model } from "./onnx/model.ts";
+import type { ScalingPolicy } from "./policy.ts";
+import { needOf } from "./rules.ts";
+import { Scaler, type Decision, type Situation } from "./scaler.ts";
+import { summarise, type Sample } from "./window.ts";
+
+/** So long may a new leader keep instances because it does not yet know whether a forecast needs them. */
+const pendingMs = 600_000;
+
+export class Autoscaler {
+  readonly scaler = new Scaler();
+  readonly history: History;
+  forecast: Forecast | undefined;
+  #model: Model | undefined;
+  #isLoading = false;
+  #since: number | undefined;
+  /** The complete samples of the minute that is under way. */
+  #minute: Sample[] = [];
+
+  constructor(history: History) {
+    this.history = history;
+  }
+
+  /** Another model begins a record of its own. */
+  use(model: Model | undefined, isLoading = false): void {
+    this.#isLoading = isLoading;
+    if (model !== this.#model) this.forecast = model && new Forecast(model, this.history);
+    this.#model = model;
+  }
+
+  decide(sample: Sample, situation: Omit<Situation, "peak">): Decision {
+    this.#record(sample, situation.policy);
+    const { policy, total, floor, changedAt, isDeploying } = situation;
+    this.#since ??= sample.at;
+    const isPending = (this.#isLoading || this.forecast?.hasCaughtUp === false) && sample.at < this.#since + pendingMs;
+    const peak = isPending ? "pending" : (this.forecast?.peak(minuteOf(sample.at) - 1) ?? null);
+    return this.scaler.decide(sample, { policy, total, floor, changedAt, isDeploying, peak });
+  }
+
+  /** A minute is known when a third of it is. */
+  #record(sample: Sample, policy: ScalingPolicy): void {
+    const last = this.#minute.at(-1);
+    if (last !== undefined && minuteOf(last.at) !== minuteOf(sample.at)) {
+      const summary = summarise(this.#minute, last.at, minuteMs);
+      const knownMs = this.#minute.reduce((sum, { spanMs }) => sum + spanMs, 0);
+      if (knownMs >= minuteMs / 3) this.history.set(minuteOf(last.at), needOf(policy, summary));
+      this.#minute = [];
+    }
+    if (sample.missing === null) this.#minute.push(sample);
+  }
+}
