@@ -1,0 +1,34 @@
+/** The instances needed in the last two hours, and the forecast beside them. */
+import { horizonMinutes } from "@aether/core/scaling/history";
+
+const [rows, gutter] = [6, 6];
+const eighths = " ▁▂▃▄▅▆▇█";
+
+/** A column shows the highest of its minutes. No lines while nothing is known. */
+export function chart(past: readonly (number | null)[], forecast: readonly number[], columns = 80): readonly string[] {
+  if (past.every((need) => need === null)) return [];
+  const perColumn = Math.max(2, Math.ceil((past.length + horizonMinutes) / Math.max(30, columns - gutter - 3)));
+  const ahead =
+    forecast.length === 0
+      ? []
+      : Array.from({ length: horizonMinutes }, (_, at) => forecast[Math.floor((at * forecast.length) / horizonMinutes)] ?? 0);
+  const [before, after] = [inColumns(past, perColumn), inColumns(ahead, perColumn)];
+  const top = Math.max(1, Math.ceil(Math.max(...before, ...after)));
+  const lines = Array.from({ length: rows }, (_, fromTop) => {
+    const floor = rows - 1 - fromTop;
+    const filled = (need: number): number => Math.min(8, Math.max(0, Math.round(8 * ((need / top) * rows - floor))));
+    const known = before.map((need) =>
+      need < 0 ? (floor === 0 ? "·" : " ") : eighths[Math.max(floor === 0 ? 1 : 0, filled(need))],
+    );
+    const label = fromTop === 0 ? String(top) : floor === 0 ? "0" : "";
+    return `${label.padStart(gutter - 2)} │${known.join("")}│${after.map((need) => (filled(need) >= 4 ? "░" : " ")).join("")}`.trimEnd();
+  });
+  const axis = `${" ".repeat(gutter)}${"-2h".padEnd(before.length - 1)}now${after.length === 0 ? "" : " +15m".padStart(after.length - 1)}`;
+  return ["instances needed", ...lines, axis];
+}
+
+/** -1 where no minute is known. */
+const inColumns = (needs: readonly (number | null)[], perColumn: number): readonly number[] =>
+  Array.from({ length: Math.ceil(needs.length / perColumn) }, (_, at) =>
+    Math.max(...needs.slice(at * perColumn, (at + 1) * perColumn).map((need) => need ?? -1)),
+  );

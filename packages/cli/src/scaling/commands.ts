@@ -1,0 +1,19 @@
+/** `aether scaling`, as data. */
+import type { CommandSpec } from "../shell/command.ts";
+import { tableAndJson } from "../shell/flags.ts";
+
+export const scalingCommands: readonly CommandSpec[] = [
+  {
+    path: ["scaling"],
+    summary: "Show why a service has its number of instances, and its forecast",
+    about: "The table [scaling] of a blueprint turns it on.\nTo set the number: aether scale web --instances 5",
+    examples: [
+      { line: "aether scaling web", about: "" },
+      { line: "aether scaling web --watch", about: "" },
+    ],
+    args: [{ name: "service", about: "its name", completion: "app" }],
+    flags: [{ name: "watch", short: "w", kind: "switch", about: "keep showing changes" }],
+    outputs: tableAndJson,
+    load: () => import("./show.ts"),
+  },
+];

@@ -1,0 +1,55 @@
+import { apiPaths } from "@aether/core/api/client-paths";
+import { noService } from "@aether/core/application/service-rules";
+import { services, visibleService } from "@aether/core/application/state";
+import { noArtifact } from "@aether/core/artifact/find";
+import { artifacts, tagsFor } from "@aether/core/artifact/state";
+import { reject } from "@aether/core/kernel/command";
+import { loadForecaster } from "@aether/core/scaling/forecast";
+import { BadModel } from "@aether/core/scaling/onnx/protobuf";
+import { ceilingOf } from "@aether/core/scaling/policy";
+import { scalingRoutes, type ScalingShown } from "@aether/core/scaling/routes";
+import { readPoint } from "../gateway/operations.ts";
+import { handle, type Handler } from "../server/handler.ts";
+import { scalingServices } from "./controller.ts";
+import { historyKey } from "./history-store.ts";
+import type { ScalingService } from "./service.ts";
+
+const { routes } = scalingRoutes;
+
+export const scalingHandlers: readonly Handler<ScalingService>[] = [
+  handle(routes.get, async ({ parts, leader, askLeader }, { params: { name }, caller }) => {
+    const at = await readPoint(parts, "linearizable");
+    if (typeof at !== "number") return at;
+    const service = visibleService(parts.store.world, caller, name);
+    if (service === undefined) return noService(parts.store.world, caller, name);
+    const [{ total, floor, scaled }, policy = null] = [service.row, service.row.settings.scaling];
+    const fromLeader = async () =>
+      (await askLeader("GET", apiPaths.scaling.live(name))) as Pick<ScalingShown, "live"> | undefined;
+    const live = policy && (leader.live(service) ?? (await fromLeader())?.live ?? null);
+    return { service: name, total, floor, ceiling: policy && ceilingOf(policy, floor), policy, scaled, live };
+  }),
+  handle(routes.model, async ({ parts, readModel }, { params: { digest }, caller }) => {
+    const at = await readPoint(parts, "linearizable");
+    if (typeof at !== "number") return at;
+    if (tagsFor(caller, parts.store.world.get(artifacts, digest)?.row).length === 0) return noArtifact(digest);
+    try {
+      loadForecaster(await readModel(digest));
+      return { fault: null };
+    } catch (error) {
+      if (error instanceof BadModel) return { fault: error.message };
+      return reject("not_ready", `the model cannot be read: ${(error as Error).message}`, "see: aether artifact list");
+    }
+  }),
+  handle(routes.live, ({ parts, leader }, { params: { name } }) => {
+    const service = parts.store.world.get(services, name);
+    return { live: service === undefined ? null : leader.live(service) };
+  }),
+  handle(routes.histories, async ({ parts, histories }, { payload }) => {
+    const keys = new Set(scalingServices(parts.store.world).map(historyKey));
+    const all = payload.wanted.map(async ({ key, from }) => {
+      const history = keys.has(key) ? await histories.open(key) : undefined;
+      return history?.series(from, history.newest) ?? { from, needs: [] };
+    });
+    return { histories: await Promise.all(all) };
+  }),
+];

@@ -1,0 +1,59 @@
+/** A member's copies of the services' histories: `scaling/KEY.json` in its data folder. Losing one only delays a forecast. */
+import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import * as Schema from "effect/Schema";
+import type { Service } from "@aether/core/application/state";
+import { History } from "@aether/core/scaling/history";
+import { Series } from "@aether/core/scaling/routes";
+
+const isSeries = Schema.is(Series);
+
+/** Another tenant's service of the same name must not inherit it. */
+export const historyKey = ({ id, row }: Pick<Service, "id" | "row">): string =>
+  row.tenant === null ? id : `${id}@${row.tenant}`;
+
+export class HistoryStore {
+  readonly #folder: string;
+  readonly #open = new Map<string, Promise<History>>();
+  readonly #savedTo = new WeakMap<History, number>();
+
+  constructor(dataDir: string) {
+    this.#folder = join(dataDir, "scaling");
+  }
+
+  /** `key` is a {@link historyKey}. A damaged file counts as none. */
+  open(key: string): Promise<History> {
+    const history = this.#open.get(key) ?? this.#read(key);
+    this.#open.set(key, history);
+    return history;
+  }
+
+  /** Those with at least so many new minutes. */
+  async save(minutes: number): Promise<void> {
+    for (const [key, opening] of this.#open) {
+      const history = await opening;
+      const [{ newest }, file] = [history, join(this.#folder, `${key}.json`)];
+      if (newest - (this.#savedTo.get(history) ?? 0) < minutes) continue;
+      await mkdir(this.#folder, { recursive: true, mode: 0o700 });
+      await writeFile(`${file}.new`, JSON.stringify(history.series(0, newest)));
+      await rename(`${file}.new`, file);
+      this.#savedTo.set(history, newest);
+    }
+  }
+
+  async keepOnly(keys: ReadonlySet<string>): Promise<void> {
+    for (const key of this.#open.keys()) if (!keys.has(key)) this.#open.delete(key);
+    for (const name of await readdir(this.#folder).catch(() => []))
+      if (!keys.has(name.replace(/\.json(?:\.new)?$/, ""))) await rm(join(this.#folder, name), { force: true });
+  }
+
+  async #read(key: string): Promise<History> {
+    const history = new History();
+    const stored = await readFile(join(this.#folder, `${key}.json`), "utf8")
+      .then((text): unknown => JSON.parse(text))
+      .catch(() => undefined);
+    if (isSeries(stored)) history.merge(stored);
+    this.#savedTo.set(history, history.newest);
+    return history;
+  }
+}
