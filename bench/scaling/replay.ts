@@ -1,0 +1,96 @@
+/** The held-out part of the public traces, replayed second by second through the code that the leader runs. */
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { Autoscaler } from "@aether/core/scaling/autoscaler";
+import { loadForecaster } from "@aether/core/scaling/forecast";
+import { History, historyMinutes } from "@aether/core/scaling/history";
+import { policyDefaults } from "@aether/core/scaling/policy";
+import { shippedModel } from "@aether/node/scaling/shipped-model";
+import { sum } from "../statistics.ts";
+import type { Replayed, TraceReplay } from "./tables.ts";
+
+/** The mean load fills so many instances, and a new one is ready after so many seconds. */
+const [meanInstances, startSeconds] = [8, 30];
+
+/** Requests in each minute. Twitter's is there when AETHER_TRACES names a checkout of the traces (fixtures/forecaster/README.md). */
+export function heldOutTraces(checkout = process.env["AETHER_TRACES"]): ReadonlyMap<string, readonly number[]> {
+  const numbers = (text: string): number[] => text.trim().split(/\s+/).map(Number);
+  const nasa = numbers(readFileSync(join(import.meta.dirname, "../../fixtures/forecaster/nasa-held-out.txt"), "utf8"));
+  if (checkout === undefined) return new Map([["NASA", nasa]]);
+  const archive = join(checkout, "dataset/twitter_trace/workload.tbz2");
+  const seconds = numbers(execFileSync("tar", ["-xjOf", archive], { encoding: "utf8", maxBuffer: 2 ** 26 }));
+  const twitter = Array.from({ length: Math.floor(seconds.length / 60) }, (_, at) => sum(seconds.slice(60 * at, 60 * at + 60)));
+  return new Map([
+    ["NASA", nasa],
+    ["Twitter", twitter.slice(Math.floor(0.6 * twitter.length))],
+  ]);
+}
+
+/** The first 26 hours only fill the history. */
+export function replayTraces(quick: boolean): readonly TraceReplay[] {
+  return [...heldOutTraces()].map(([trace, all]) => {
+    const requests = quick ? all.slice(0, historyMinutes + 1_440) : all;
+    const mean = sum(requests) / requests.length;
+    const loads = requests.map((count) => (count * meanInstances) / mean);
+    const [rules, both] = [replay(loads, false), replay(loads, true)];
+    const cpu = Math.round((100 * policyDefaults.cpu * rules.instances) / both.instances) / 100;
+    return { trace, days: (loads.length - historyMinutes) / 1_440, rules, both, lowered: { ...replay(loads, false, cpu), cpu } };
+  });
+}
+
+/** `loads`: for each minute, the instances that its load would use fully. Scaling sees only their CPU, as with the defaults. */
+export function replay(loads: readonly number[], forecast: boolean, cpu: number = policyDefaults.cpu): Replayed {
+  const [autoscaler, starting] = [new Autoscaler(new History()), new Array<number>()];
+  if (forecast) autoscaler.use(loadForecaster(shippedModel()));
+  const situation = {
+    policy: { ...policyDefaults, cpu, min: 1, max: 200 },
+    total: 2 * meanInstances,
+    floor: 1,
+    changedAt: 0,
+    isDeploying: false,
+  };
+  const sums = { seconds: 0, paid: 0, load: 0, unserved: 0, short: 0, acting: 0, changes: 0 };
+  for (const [minute, load] of loads.entries()) {
+    const counts = minute >= historyMinutes;
+    for (let second = 60 * minute; second < 60 * minute + 60; second++) {
+      while ((starting[0] ?? Infinity) <= second) starting.shift();
+      const [at, { total }] = [1_000 * second, situation];
+      const ready = total - starting.length;
+      const sample = {
+        at,
+        spanMs: 1_000,
+        ready,
+        cpu: Math.min(load, ready),
+        open: 0,
+        requests: 0,
+        errors: 0,
+        slow: 0,
+        missing: null,
+      };
+      const next = autoscaler.decide(sample, situation).total;
+      if (second % 60 === 0) while ((autoscaler.forecast?.work(minute - 1) ?? 0) > 0);
+      if (next !== total) {
+        for (let added = total; added < next; added++) starting.push(second + startSeconds);
+        starting.length = Math.max(0, next - ready);
+        Object.assign(situation, { total: next, changedAt: at });
+      }
+      if (!counts) continue;
+      sums.seconds++;
+      sums.paid += total;
+      sums.load += load;
+      sums.unserved += Math.max(0, load - ready);
+      sums.short += Number(load > ready);
+      sums.changes += Number(next !== total);
+    }
+    if (counts && autoscaler.forecast?.outlook(minute - 1).state === "acting") sums.acting += 60;
+  }
+  return {
+    instances: sums.paid / sums.seconds,
+    idle: 1 - (sums.load - sums.unserved) / sums.paid,
+    unserved: sums.unserved / sums.load,
+    short: sums.short / sums.seconds,
+    acting: sums.acting / sums.seconds,
+    changesPerHour: (3_600 * sums.changes) / sums.seconds,
+  };
+}
