@@ -25,6 +25,7 @@ import {
   snapshotTable,
 } from "./table.ts";
 import { targetRows, targetsTable, type Measured } from "./targets.ts";
+import { scalingBlock } from "./scaling/tables.ts";
 import { volumesBlock } from "./volumes/tables.ts";
 
 const begin = (name: string): string => `<!-- measured: ${name} -->`;
@@ -42,6 +43,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   fencing: fencingBlock,
   names: namesBlock,
   volumes: volumesBlock,
+  scaling: scalingBlock,
   failover: failoverTable,
   restart: restartTable,
   memory: memoryTable,

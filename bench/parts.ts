@@ -16,6 +16,7 @@ import { measureReplay } from "./replay.ts";
 import { measureRestart } from "./restart.ts";
 import type { PartName, Results } from "./results.ts";
 import { measureSecrets } from "./secrets/measure.ts";
+import { measureScaling } from "./scaling/measure.ts";
 import { measureSnapshot } from "./snapshot.ts";
 import type { Scene, Stage } from "./stage.ts";
 import { measureStartup } from "./startup/measure.ts";
@@ -122,6 +123,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 0.4,
     scene: null,
     measure: measureVolumes,
+  }),
+  part({
+    name: "scaling",
+    about: "seconds until scaling reacts to a step of load, and idle and lacking capacity on public traces",
+    minutes: 1.5,
+    quickMinutes: 0.8,
+    scene: null,
+    measure: measureScaling,
   }),
   part({
     name: "memory",

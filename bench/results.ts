@@ -9,6 +9,7 @@ import type { SecretsData } from "./secrets/tables.ts";
 import type { StartupData } from "./startup/figures.ts";
 import type { LoadResult } from "./load.ts";
 import type { Costs } from "./process-costs.ts";
+import type { ScalingData } from "./scaling/tables.ts";
 import type { VolumesData } from "./volumes/tables.ts";
 
 export interface Saved<T> {
@@ -234,6 +235,7 @@ export interface Results {
   readonly fencing: FencingData;
   readonly names: NamesData;
   readonly volumes: VolumesData;
+  readonly scaling: ScalingData;
   readonly failover: FailoverData;
   readonly restart: RestartData;
   readonly memory: MemoryData;

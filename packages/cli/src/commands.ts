@@ -17,6 +17,7 @@ import { loginCommands } from "./login/commands.ts";
 import { nodeCommands } from "./node/commands.ts";
 import { operatorCommands } from "./operator/commands.ts";
 import { rebalanceCommand } from "./rebalance/commands.ts";
+import { scalingCommands } from "./scaling/commands.ts";
 import { secretCommands } from "./secret/commands.ts";
 import { serviceCommands } from "./service/commands.ts";
 import { routeCommands, routeGroups } from "./routes/commands.ts";
@@ -115,6 +116,7 @@ export const commands: readonly CommandSpec[] = [
   ...upgradeCommands,
   ...deployCommands,
   rotateSecretCommand,
+  ...scalingCommands,
   ...workloadCommands,
   rebalanceCommand,
   ...volumeCommands,

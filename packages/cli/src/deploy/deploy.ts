@@ -8,6 +8,7 @@ import { isName, name as nameValue } from "@aether/core/workload-file/values";
 import type { Written } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { readContexts } from "../context/contexts.ts";
+import { pinnedPolicy } from "../scaling/pin-model.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { counted } from "../shell/counted.ts";
 import { exit, usage } from "../shell/failure.ts";
@@ -15,7 +16,7 @@ import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
 import { suggest } from "../shell/suggest.ts";
 import { readTextFile } from "../shell/text-file.ts";
-import { faultsFailure, surroundingsOf, withAbsolutePaths } from "../workload/file.ts";
+import { beside, faultsFailure, surroundingsOf, withAbsolutePaths } from "../workload/file.ts";
 import { pinnedSpec } from "../workload/pin.ts";
 import { strategies } from "./commands.ts";
 import { followToConclusion } from "./follow.ts";
@@ -80,8 +81,14 @@ async function submit(
   dryRun: boolean,
 ): Promise<DeployPlan> {
   const services = [];
-  for (const service of parsed)
-    services.push(declaredService(service, await pinnedSpec(service.workload, connection, shell, !dryRun)));
+  for (const { scaling, ...service } of parsed) {
+    const policy =
+      scaling && (await pinnedPolicy(scaling, (written) => beside(call.arg("file"), written), connection, shell, !dryRun));
+    const settings = { ...service.settings, ...(policy && { scaling: policy }) };
+    services.push(
+      declaredService({ ...service, scaling, settings }, await pinnedSpec(service.workload, connection, shell, !dryRun)),
+    );
+  }
   const body = {
     tenant,
     stage: call.text("stage"),

@@ -36,7 +36,7 @@ export async function readWorkloadFile(
   return { ...withAbsolutePaths(path, parsed.ok), name: name ?? parsed.ok.name };
 }
 
-const beside = (path: string, written: string): string => resolve(dirname(path), homePath(written));
+export const beside = (path: string, written: string): string => resolve(dirname(path), homePath(written));
 
 export const surroundingsOf = (path: string, env: Surroundings["env"]): Surroundings => ({
   env,

@@ -227,6 +227,12 @@ export const apiPaths = {
     revert: (name: string) => `/v1/app-services/${encode(name)}/revert`,
     remove: (name: string) => `/v1/app-services/${encode(name)}`,
   },
+  scaling: {
+    get: (name: string) => `/v1/app-services/${encode(name)}/scaling`,
+    model: (digest: string) => `/v1/scaling-models/${encode(digest)}`,
+    live: (name: string) => `/v1/peer/scaling/${encode(name)}`,
+    histories: "/v1/peer/scaling-histories",
+  },
   deployments: {
     list: "/v1/deployments",
     get: (id: string) => `/v1/deployments/${encode(id)}`,

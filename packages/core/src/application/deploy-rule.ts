@@ -18,6 +18,7 @@ import { workloads } from "../workload/state.ts";
 import { DeployApplication } from "./commands.ts";
 import { ServiceDeclared, ServiceReleased, ServiceScaled } from "./events.ts";
 import { numbered } from "./plan.ts";
+import { scalingRefusal } from "./scaling-refusal.ts";
 import type { DeployPlan } from "./shapes.ts";
 import { services, type ServiceRow } from "./state.ts";
 import { abort } from "./steering-rules.ts";
@@ -56,7 +57,9 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
     );
   const changes = isOvertaken ? command.services.map((declared) => changeOf(world, declared, command.force, [])) : going;
   for (const change of changes) {
-    const refused = serviceRefusal(world, context, command, change);
+    const refused =
+      serviceRefusal(world, context, command, change) ??
+      scalingRefusal(world, context.actor, change.declared.settings, command.dryRun);
     if (refused !== null) return refused;
   }
 
@@ -109,7 +112,9 @@ function changeOf(world: World, declared: DeclaredService, force: boolean | unde
 /** A total from `aether scale` stays until the blueprint's own numbers change. */
 function sizeOf(row: ServiceRow | undefined, { settings }: DeclaredService): { readonly total: number; readonly floor: number } {
   const floor = floorOf(settings);
-  if (row?.settings.instances !== settings.instances) return { total: settings.instances, floor };
+  const isSame = row?.settings.instances === settings.instances && row.settings.scaling?.min === settings.scaling?.min;
+  // What the load has added is taken away only by scaling.
+  if (!isSame) return { total: Math.max(settings.instances, (settings.scaling && row?.total) ?? 0), floor };
   return row.settings.minAvailable === settings.minAvailable ? row : { total: Math.max(row.total, floor), floor };
 }
 

@@ -2,6 +2,7 @@
 import { deploymentEvents } from "../deployment/events.ts";
 import { deployments, evolveDeployment } from "../deployment/state.ts";
 import { defineNoun } from "../kernel/noun.ts";
+import { scalingRoutes } from "../scaling/routes.ts";
 import { deployRule } from "./deploy-rule.ts";
 import { serviceEvents } from "./events.ts";
 import { serviceBackup } from "./restore.ts";
@@ -16,7 +17,7 @@ export const appService = defineNoun({
   events: serviceEvents,
   commands: [deployRule, ...serviceRules],
   evolve: evolveService,
-  routes: [applicationRoutes],
+  routes: [applicationRoutes, scalingRoutes],
   backup: serviceBackup,
 });
 

@@ -18,16 +18,17 @@ export interface ServiceRow extends Omit<Desired, "release"> {
 }
 export type Service = Stored<ServiceRow>;
 
-export const services: Table<ServiceRow, "application" | "tenant" | "artifact"> = {
+export const services: Table<ServiceRow, "application" | "tenant" | "artifact" | "scaling"> = {
   name: "app-service",
   indexes: {
     application: ({ application }) => [application],
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
-    artifact: ({ stable, previous, restored }) => [
+    scaling: ({ settings }) => (settings.scaling === undefined ? [] : [""]),
+    artifact: ({ stable, previous, restored, settings }) => [
       ...new Set(
-        [stable, previous, restored].flatMap((each) =>
-          each === null ? [] : artifactsOf(each.spec.template).map(({ digest }) => digest),
-        ),
+        [stable, previous, restored]
+          .flatMap((each) => (each === null ? [] : artifactsOf(each.spec.template).map(({ digest }) => digest)))
+          .concat(settings.scaling?.model?.digest ?? []),
       ),
     ],
   },

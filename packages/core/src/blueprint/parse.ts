@@ -8,6 +8,7 @@ import { routeText } from "../routing/spec.ts";
 import { Reader, type Surroundings } from "../workload-file/reader.ts";
 import { topKeys } from "../workload-file/schema.ts";
 import { translate } from "./original-form.ts";
+import { readScaling } from "./scaling.ts";
 import { applicationKeys } from "./schema.ts";
 import { readService, type ParsedService } from "./service.ts";
 import { applyStage } from "./stages.ts";
@@ -82,7 +83,7 @@ function readBlueprint(
   around: Surroundings,
   strategy: Strategy | undefined,
 ): Omit<Blueprint, "warnings"> {
-  const others = ["services", "deployment", "environment", "stages"];
+  const others = ["services", "deployment", "scaling", "environment", "stages"];
   const strays = Object.keys(tree).filter(
     (key) => Object.hasOwn(topKeys, key) && !Object.hasOwn(applicationKeys, key) && !others.includes(key),
   );
@@ -99,7 +100,8 @@ function readBlueprint(
     );
   const deployment = readDeployment(reader, tree["deployment"], ["deployment"]);
   const defaultName = tables.length === 1 && name.length <= 32 ? name || "service" : undefined;
-  const shared = { around, version, deployment, strategy, defaultName, environment: tree["environment"] };
+  const scaling = readScaling(reader, tree["scaling"], ["scaling"]);
+  const shared = { around, version, deployment, scaling, strategy, defaultName, environment: tree["environment"] };
   const services = tables.map((table, at) => readService(reader, table, ["services", at], shared));
 
   const seen = new Set<string>();

@@ -2,6 +2,7 @@
 import { routesMax } from "../release/release.ts";
 import { servicesMax } from "../deployment/events.ts";
 import { table } from "../workload-file/reference.ts";
+import { scalingKeys } from "./scaling.ts";
 import { applicationKeys, deploymentKeys, foreignKeys, routeKeys, serviceKeys, stepKeys } from "./schema.ts";
 
 export const generatedMark = "<!-- The rest is generated from packages/core/src/blueprint/schema.ts. -->";
@@ -28,5 +29,10 @@ export const renderKeys = (): string =>
       "[[deployment.steps]]",
       "A canary's steps. Without any: 5% for 5m, 25% for 10m, 50% for 10m. A last step of 100% is added; if you write it, its `observe` is the hold.",
       stepKeys,
+    ),
+    table(
+      "[scaling]",
+      "Turns [scaling](scaling.md) on for all services. `[services.scaling]` does so for one, or overrides its keys.",
+      scalingKeys,
     ),
   ].join("\n");

@@ -9,6 +9,7 @@ import { isTable, type Reader, type Surroundings } from "../workload-file/reader
 import { sectionsByName, topKeys } from "../workload-file/schema.ts";
 import { toSpec } from "../workload-file/to-spec.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
+import { readScaling, scalingOf, type ParsedScaling, type ScalingTable } from "./scaling.ts";
 import { foreignKeys, serviceKeys, type DeploymentTable } from "./schema.ts";
 import { laid } from "./stages.ts";
 import { rolloutOf } from "./strategies.ts";
@@ -20,6 +21,7 @@ export interface ParsedService {
   /** Its spec follows when the workload's sources are pinned. */
   readonly content: Omit<Content, "spec">;
   readonly workload: ParsedWorkload;
+  readonly scaling: ParsedScaling | undefined;
 }
 
 /** What the rest of the blueprint and the command line give to each service. */
@@ -29,6 +31,7 @@ export interface Shared {
   readonly version: string | undefined;
   readonly environment: unknown;
   readonly deployment: DeploymentTable;
+  readonly scaling: ScalingTable | undefined;
   readonly strategy: Strategy | undefined;
 }
 
@@ -38,12 +41,22 @@ export const declaredService = ({ name, settings, content }: ParsedService, spec
   content: { ...content, spec },
 });
 
-const ownTables = ["routes", "deployment"];
+const ownTables = ["routes", "deployment", "scaling"];
 
 export function readService(reader: Reader, table: Table, path: Path, shared: Shared): ParsedService {
   const { own, ofWorkload } = divided(reader, table, path);
   const keys = readTable(reader, own, serviceKeys, path);
-  const { name = shared.defaultName ?? "", instances = 1, min_available: minAvailable = null, concurrency = 0 } = keys;
+  const { name = shared.defaultName ?? "", min_available: minAvailable = null, concurrency = 0 } = keys;
+  const routes = readRoutes(reader, table["routes"], [...path, "routes"]);
+  const tables = [shared.scaling, readScaling(reader, table["scaling"], [...path, "scaling"])];
+  const scaling = scalingOf(reader, shared.around, tables, {
+    path,
+    instances: keys.instances,
+    minAvailable,
+    concurrency,
+    hasRoutes: routes.length > 0,
+  });
+  const instances = keys.instances ?? scaling?.policy.min ?? 1;
   const lacks = (...key: Path): boolean => !reader.isBroken([...path, ...key]);
   if (name === "" && lacks("name")) reader.fault([...path, "name"], "name is missing", 'for example: name = "web"');
   if (minAvailable !== null && minAvailable > instances && lacks("instances"))
@@ -55,7 +68,6 @@ export function readService(reader: Reader, table: Table, path: Path, shared: Sh
   if (minAvailable !== null && "max_unavailable" in table)
     reader.fault([...path, "min_available"], "max_unavailable is given as well", "write only one of the two");
 
-  const routes = readRoutes(reader, table["routes"], [...path, "routes"]);
   const workload = readWorkload(reader, withDefaults(ofWorkload, routes.length > 0, shared.environment), path, shared.around);
   const deployment = { ...shared.deployment, ...readDeployment(reader, table["deployment"], [...path, "deployment"]) };
   const rollout = rolloutOf(deployment, shared.strategy);
@@ -84,7 +96,8 @@ export function readService(reader: Reader, table: Table, path: Path, shared: Sh
   const version = shared.version ?? source.slice(source.lastIndexOf("/") + 1).slice(0, 64);
   return {
     name,
-    settings: { instances, minAvailable, rollout },
+    settings: { instances, minAvailable, rollout, ...(scaling && { scaling: scaling.policy }) },
+    scaling,
     content: { version, routes, drain, concurrency, inPlace: why !== undefined },
     workload,
   };

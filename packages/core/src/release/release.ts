@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { isSameJson } from "../kernel/canonical-json.ts";
 import { between, listOf, matching } from "../kernel/fields.ts";
 import { instancesMax, Route, Routing } from "../routing/spec.ts";
+import { ScalingPolicy } from "../scaling/policy.ts";
 import { WorkloadSpec } from "../workload-spec/spec.ts";
 import { Rollout } from "./rollout.ts";
 
@@ -39,6 +40,7 @@ export const Settings = Schema.Struct({
   instances: Total,
   minAvailable: Schema.NullOr(between(1, totalMax)),
   rollout: Rollout,
+  scaling: Schema.optionalKey(ScalingPolicy),
 });
 export type Settings = typeof Settings.Type;
 
@@ -66,4 +68,5 @@ export const runsTheSame = (a: Content, b: Content): boolean =>
 
 export const isSameContent = (a: Content, b: Content): boolean => isSameJson({ ...a, number: 0 }, { ...b, number: 0 });
 
-export const floorOf = ({ instances, minAvailable }: Settings): number => minAvailable ?? Math.ceil(instances / 2);
+export const floorOf = ({ instances, minAvailable, scaling }: Settings): number =>
+  scaling?.min ?? minAvailable ?? Math.ceil(instances / 2);

@@ -5,6 +5,7 @@ import type { Telemetry } from "@aether/core/agent/telemetry";
 import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/bid/protocol";
 import { answerOf } from "@aether/core/bid/score";
 import type { HostPort } from "@aether/core/kernel/address";
+import type { CpuAnswer } from "@aether/core/scaling/cpu-topic";
 import type { CopyOrder, VolumeOrder } from "@aether/core/volume/order";
 import { artifactsOf } from "@aether/core/workload-spec/artifacts";
 import type { ArtifactCache } from "./artifact-cache.ts";
@@ -181,6 +182,10 @@ export class NodeWork implements Work {
     const offer = { ...this.#meter.supplies, ...conditionOf(this.#o.sensors()) };
     const limits = ownView(this.#view, this.#o.node)?.limits ?? {};
     return answerOf(announcement, { offer, reserved: reservedIn(this.#view, this.#o.node), limits }, lacks);
+  }
+
+  cpuOf(workloads: readonly string[]): CpuAnswer {
+    return this.#meter.cpuOf(this.#supervisor.tasks.filter(({ workload }) => workloads.includes(workload)));
   }
 
   /** The file appears with the first start. */

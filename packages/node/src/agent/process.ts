@@ -6,6 +6,7 @@ import { bidTopic, type Announcement } from "@aether/core/bid/protocol";
 import { probeTopic, type Probe } from "@aether/core/service/probe";
 import { challengeTopic } from "@aether/core/certificate/view";
 import { trafficTopic } from "@aether/core/routing/counters";
+import { cpuTopic } from "@aether/core/scaling/cpu-topic";
 import { Agent } from "./agent.ts";
 import { ArtifactCache } from "./artifact-cache.ts";
 import { bootClock } from "./boot-clock.ts";
@@ -129,6 +130,7 @@ export class AgentProcess {
         [probeTopic, (body) => answerProbe(body as Probe)],
         [challengeTopic, entrance.answersChallenge],
         [trafficTopic, (body) => entrance.traffic(body)],
+        [cpuTopic, (body) => work.cpuOf(body as string[])],
         [bidTopic, (body, withinMs) => work.bid(body as Announcement, withinMs)],
       ]),
       onEnd: ended.resolve,

@@ -42,6 +42,8 @@ export interface ControllerPorts
   readonly names?: readonly NodeController[];
   /** The simulator issues none. */
   readonly certificates?: NodeController;
+  /** The simulator has no load. */
+  readonly scaling?: readonly NodeController[];
   /** The simulator has no keys. */
   readonly secrets?: { readonly keyring: Keyring };
   /** The simulator has no files to copy. */
@@ -67,6 +69,7 @@ export function startControllers(ports: ControllerPorts): Runner {
     serviceController,
     judgeController(p),
     ...(p.certificates === undefined ? [] : [p.certificates]),
+    ...(p.scaling ?? []),
     fenceController(p),
     ...(p.openEnclosure === undefined ? [] : [chassisController({ ...p, openEnclosure: p.openEnclosure })]),
     powerController({ ...p, handOver: () => handOver(p.member.driver, handOverMs) }),

@@ -3,6 +3,7 @@ import { allRoutes } from "@aether/core/api/routes";
 import { loginHandlers } from "../login/handlers.ts";
 import { gatherStatuses } from "../member/peer-status.ts";
 import { memberMetrics } from "../metrics/member-metrics.ts";
+import { scalingHandlers } from "../scaling/handlers.ts";
 import { accessHandlers } from "../server/access-handlers.ts";
 import { agentHandlers } from "../server/agent-handlers.ts";
 import { artifactHandlers } from "../server/artifact-handlers.ts";
@@ -38,6 +39,7 @@ export const daemonHandlers = (): Handler<Aetherd>[] => [
   ...whileRunning(artifactHandlers, (s) => s.artifacts),
   ...whileRunning(operatorHandlers, (s, d) => ({ ...s.operations, authority: () => d.tls.authority() })),
   ...whileRunning([...agentHandlers, ...auctionHandlers, ...deploymentHandlers], (s) => ({ ...s.operations, agents: s.agents })),
+  ...whileRunning(scalingHandlers, (s) => s.scaling),
   ...whileRunning(powerHandlers, (s) => ({ ...s.operations, openSwitch: s.openSwitch })),
   ...whileRunning(secretHandlers, (s) => ({ ...s.operations, secrets: s.secrets })),
   ...whileRunning(rotationHandlers, (s, d) => ({ ...s.operations, tls: d.tls, rotation: s.rotation })),

@@ -33,6 +33,7 @@ import { LoginService } from "../login/service.ts";
 import { feedController } from "../names/feed-controller.ts";
 import { agentMoves } from "../rotation/agent-moves.ts";
 import { RotationService } from "../rotation/service.ts";
+import { ScalingService } from "../scaling/service.ts";
 import { AgentService } from "../sessions/service.ts";
 import { relayCopy } from "../replication/relay.ts";
 import { StreamService } from "../streams/service.ts";
@@ -49,6 +50,7 @@ export interface Services {
   readonly access: StreamService;
   readonly streams: StreamDeps;
   readonly agents: AgentService;
+  readonly scaling: ScalingService;
   readonly secrets: MemberSecrets;
   readonly rotation: RotationService;
   readonly openSwitch: ControllerPorts["openSwitch"];
@@ -73,6 +75,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   const rotation = rotationOf(d, member, gateway);
   const agents = agentsOf(d, member, gateway, rotation, artifacts, switches.secrets);
   const access = accessOf(d, member, gateway, agents);
+  const scaling = new ScalingService(artifacts, (question) => agents.ask(question));
   const controllers = controllersOf(d, member, {
     ...switches,
     gateway,
@@ -81,6 +84,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     askAgents: (question) => agents.ask(question),
     copyVolume: (request, signal) => relayCopy((name) => access.find(name), request, signal),
     artifacts: artifactControllers(artifacts),
+    scaling: scaling.controllers,
     heard: () => heard,
   });
   const unfollowAddresses = followAddresses(d, member, gateway);
@@ -95,6 +99,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     unfollowAddresses();
     access.stop();
     artifacts.stop();
+    scaling.stop();
     await controllers.stop();
     await backups.stop();
     stopRounds();
@@ -105,6 +110,7 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     member,
     artifacts,
     agents,
+    scaling,
     ...switches,
     rotation,
     operations: {
@@ -313,7 +319,10 @@ function agentsOf(
 function controllersOf(
   d: Aetherd,
   member: RunningMember<PeerTransport>,
-  ports: Pick<ControllerPorts, "gateway" | "backups" | "liveness" | "askAgents" | "copyVolume" | "artifacts" | "heard"> &
+  ports: Pick<
+    ControllerPorts,
+    "gateway" | "backups" | "liveness" | "askAgents" | "copyVolume" | "artifacts" | "scaling" | "heard"
+  > &
     ReturnType<typeof makeSwitches>,
 ): Runner {
   const { configuration, settings, dialAt } = d;

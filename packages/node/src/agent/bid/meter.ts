@@ -4,6 +4,7 @@ import { stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Amounts, Offer } from "@aether/core/bid/protocol";
+import type { CpuAnswer } from "@aether/core/scaling/cpu-topic";
 import type { View } from "../ports.ts";
 import { pidsIn } from "../runtime/cgroups.ts";
 import { replicaFolder, volumeFolder } from "../runtime/disks/folder.ts";
@@ -32,16 +33,7 @@ export class Meter {
   async measure(tasks: readonly Task[], view: View): Promise<void> {
     const now = { at: performance.now(), ticks: parseStat(textIn("/proc/stat")), cpuMs: new Map<string, number>() };
     const ours = { cpuMillis: 0, memoryBytes: 0, diskBytes: 0 };
-    let sessions: Map<number | undefined, number[]> | undefined;
-    const pidsOfSession = (leader: number): readonly number[] =>
-      (sessions ??= Map.groupBy(namesIn("/proc", /^\d+$/).map(Number), (pid) => processOf(pid)?.session)).get(leader) ?? [];
-    for (const task of tasks) {
-      const {
-        cgroups: [cgroup],
-        pid,
-      } = this.#launcher.locate(task);
-      if (pid === undefined) continue;
-      const { cpuMs, memoryBytes } = useOf(cgroup, () => (cgroup === undefined ? pidsOfSession(pid) : pidsIn(cgroup)));
+    for (const { task, cpuMs, memoryBytes } of this.#usesOf(tasks)) {
       const cpuMillis = (1_000 * Math.max(0, cpuMs - (this.#before.cpuMs.get(task.id) ?? 0))) / (now.at - this.#before.at);
       now.cpuMs.set(task.id, cpuMs);
       ours.cpuMillis += Math.min(cpuMillis, task.reservation.cpuMillis);
@@ -59,6 +51,27 @@ export class Meter {
       ),
     };
     this.#before = now;
+  }
+
+  /** Of those that run, at this moment. */
+  cpuOf(tasks: readonly Task[]): CpuAnswer {
+    return {
+      atMs: performance.now(),
+      cpuMs: Object.fromEntries(Array.from(this.#usesOf(tasks), ({ task, cpuMs }) => [task.id, cpuMs])),
+    };
+  }
+
+  *#usesOf(tasks: readonly Task[]): Generator<ReturnType<typeof useOf> & { readonly task: Task }> {
+    let sessions: Map<number | undefined, number[]> | undefined;
+    const pidsOfSession = (leader: number): readonly number[] =>
+      (sessions ??= Map.groupBy(namesIn("/proc", /^\d+$/).map(Number), (pid) => processOf(pid)?.session)).get(leader) ?? [];
+    for (const task of tasks) {
+      const {
+        cgroups: [cgroup],
+        pid,
+      } = this.#launcher.locate(task);
+      if (pid !== undefined) yield { task, ...useOf(cgroup, () => (cgroup === undefined ? pidsOfSession(pid) : pidsIn(cgroup))) };
+    }
   }
 
   /** Resolves with the processes that have written more than they reserved. */
