@@ -1,4 +1,5 @@
 /** The settings of an entrance: the flags, else what it has, else the defaults of its kind of cluster. */
+import { isIP } from "node:net";
 import type { EntranceSettings } from "@aether/core/entrance/settings";
 import { obstacleAt } from "@aether/node/agent/entrance/free-port";
 import type { Invocation } from "../shell/command.ts";
@@ -9,6 +10,7 @@ export const machineDefaults: EntranceSettings = { address: "0.0.0.0", httpPort:
 const portsTried = 100;
 
 export function withFlags(call: Invocation, { virtual: before, ...base }: EntranceSettings): EntranceSettings {
+  checkFlags(call);
   const proxy = (["auto", "haproxy", "builtin"] as const).find((kind) => kind === (call.text("proxy") ?? base.proxy));
   if (proxy === undefined) throw usage("--proxy must be auto, haproxy or builtin", "auto takes HAProxy if it is installed");
   const named = call.texts("load-balancer");
@@ -29,6 +31,17 @@ export function withFlags(call: Invocation, { virtual: before, ...base }: Entran
   const device = call.text("interface") ?? kept?.interface;
   const routerId = call.integer("router-id") ?? kept?.routerId ?? (Number(address.split(".")[3]) || 255);
   return { ...settings, virtual: { address, routerId, ...(device !== undefined && { interface: device }) } };
+}
+
+function checkFlags(call: Invocation): void {
+  if (isIP(call.text("address") ?? "::") === 0) throw usage("--address is no IP address", "for example --address 10.0.0.7");
+  const virtual = call.text("virtual-address") ?? "none";
+  if (virtual !== "none" && isIP(virtual) !== 4)
+    throw usage("--virtual-address is no IPv4 address", "name a free one of the entrances' network, or none");
+  for (const [flag, max] of Object.entries({ "http-port": 65_535, "https-port": 65_535, "router-id": 255 })) {
+    const value = call.integer(flag) ?? 1;
+    if (value < 1 || value > max) throw usage(`--${flag} must be from 1 to ${max}`, "see: aether entrance open --help");
+  }
 }
 
 /** The nodes share this computer and may lack root. Each gets a loopback address, so that all can have the same ports. */

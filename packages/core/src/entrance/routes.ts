@@ -14,7 +14,7 @@ export const EntranceShown = named(
   "Entrance",
   Schema.Struct({
     node: Schema.String,
-    state: Schema.Literals(["starting", "serving", "waiting", "failed", "closing", "lost"]),
+    state: Schema.Literals(["starting", "serving", "waiting", "failed", "closing", "silent", "lost"]),
     settings: EntranceSettings,
     proxy: Schema.NullOr(Schema.Literals(proxyKinds)),
     /** The IP address at which it is reached; empty until its agent has said it. */
@@ -31,8 +31,10 @@ export const shownEntrances = (world: World): readonly EntranceShown[] =>
 function show(world: World, { id, row }: Stored<EntranceRow>): EntranceShown {
   const { settings, report } = row;
   const { phase = "starting", proxy = null, host = "", message = "" } = report?.state ?? {};
-  const isLost = !mayServe(world, id) && world.get(agents, id)?.row.key !== null;
-  const state = row.closing || phase === "closed" ? "closing" : isLost ? "lost" : phase;
+  const agent = world.get(agents, id)?.row;
+  const isLost = !mayServe(world, id) && agent?.key !== null;
+  const state =
+    row.closing || phase === "closed" ? "closing" : isLost ? "lost" : agent?.contact === "suspected" ? "silent" : phase;
   const faults = (settings.loadBalancers ?? []).flatMap((name) => {
     const { fault = "" } = world.get(balancers, name)?.row ?? {};
     return fault === "" ? [] : [`load balancer ${name}: ${fault}`];

@@ -1,13 +1,15 @@
 /** The same stories for HAProxy and the built-in proxy. */
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
-import { Agent, type RequestOptions } from "node:http";
+import { Agent } from "node:http";
 import { Agent as SecureAgent, request as secureRequest } from "node:https";
 import { connect, createServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
+import { setTimeout as sleep } from "node:timers/promises";
+import fc from "fast-check";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { WebSocket } from "ws";
+import type { WebSocket } from "ws";
 import { killAfterMs } from "@aether/core/agent-protocol/times";
 import { proxyKinds } from "@aether/core/entrance/settings";
 import { latencyQuantileMs, noTraffic, TrafficMeter } from "@aether/core/routing/traffic";
@@ -15,8 +17,9 @@ import { deriveCa } from "../../identity/cluster-ca.ts";
 import { processOf } from "../runtime/processes.ts";
 import { obstacleAt } from "./free-port.ts";
 import { haproxyObstacle } from "./haproxy/haproxy.ts";
-import { freePort, get, routingOf, sideOf, startInstance, type TestInstance } from "./testing/instance.ts";
+import { freePort, get, routingOf, sideOf } from "./testing/instance.ts";
 import { Rig } from "./testing/rig.ts";
+import { Stage } from "./testing/stage.ts";
 import { bucketOf, digestOf } from "./visitors.ts";
 
 const noHaproxy = await haproxyObstacle();
@@ -34,48 +37,6 @@ function stories(proxy: (typeof proxyKinds)[number]): void {
   afterEach(() => stage.clear());
   afterAll(() => stage.rig.end());
   for (const tell of [routes, splits, drains, counters, connections, tls, failures]) tell(stage);
-}
-
-class Stage {
-  rig!: Rig;
-  readonly #instances: TestInstance[] = [];
-
-  async start(id: string, kind?: "tcp"): Promise<TestInstance> {
-    const instance = await startInstance(id, kind);
-    this.#instances.push(instance);
-    return instance;
-  }
-
-  get = (path: string, more: RequestOptions = {}, body?: string) =>
-    get({ port: this.rig.settings.httpPort, path, ...more }, body);
-  who = async (path: string, headers: Record<string, string> = {}) => (await this.get(path, { headers })).body;
-
-  async socket(): Promise<WebSocket> {
-    const socket = new WebSocket(`ws://127.0.0.1:${this.rig.settings.httpPort}/socket`).on("error", () => undefined);
-    await once(socket, "open");
-    return socket;
-  }
-
-  /** Requests on kept-alive connections until `act` is done. Resolves with the answers that were not 200. */
-  async underLoad(act: () => Promise<void>): Promise<readonly string[]> {
-    const [agent, lost, load] = [new Agent({ keepAlive: true }), new Array<string>(), { isOver: false }];
-    const clients = Array.from({ length: 6 }, async (_, at) => {
-      while (!load.isOver) {
-        const got = await this.get("/", { agent, method: at % 2 === 0 ? "GET" : "POST" }).catch(String);
-        if (typeof got === "string" || got.status !== 200) lost.push(JSON.stringify(got));
-      }
-    });
-    await act().finally(() => (load.isOver = true));
-    await Promise.all(clients);
-    agent.destroy();
-    return lost;
-  }
-
-  clear(): void {
-    for (const instance of this.#instances.splice(0)) instance.kill();
-    this.rig.clearRoutings();
-    this.rig.warnings.length = 0;
-  }
 }
 
 const times = <T>(count: number, f: (at: number) => Promise<T>): Promise<T[]> =>
@@ -114,6 +75,41 @@ function routes(s: Stage): void {
     const old = connect(s.rig.settings.httpPort, "127.0.0.1");
     old.write("GET / HTTP/1.0\r\n\r\n");
     expect(await text(old)).toMatch(/^HTTP\/1.[01] 200 .*\r\n\r\na$/s);
+  });
+
+  it("outlives damaged requests", async () => {
+    await s.rig.route("shop", routingOf([sideOf("r1", 10_000, await s.start("a"))]));
+    const guard = s.rig.folder.leaderOf("proxy")?.pid;
+    const starts = [
+      "GET /",
+      "POST /echo",
+      "GET /socket",
+      "OPTIONS *",
+      "GET http://x/y",
+      "CONNECT x:1",
+      "GET /\u00FF%",
+      "HEAD /drop",
+    ];
+    const framing = [
+      "Content-Length: 3",
+      "Transfer-Encoding: chunked",
+      "Transfer-Encoding: gzip",
+      "Expect: 100-continue",
+      "Trailer: x",
+    ];
+    const others = ["Host: x", "Host:", "Connection: upgrade", "Upgrade: websocket", "Connection: content-length", "X: \u00FF"];
+    const parts = fc.tuple(
+      fc.constantFrom(...starts),
+      fc.constantFrom("1.0", "1.1"),
+      fc.shuffledSubarray([...framing, ...others], { maxLength: 4 }),
+    );
+    for (const [start, version, headers] of fc.sample(parts, { seed: 17, numRuns: 150 })) {
+      const client = connect(s.rig.settings.httpPort, "127.0.0.1").on("error", () => undefined);
+      client.write([`${start} HTTP/${version}`, ...headers, "", "0", "", ""].join("\r\n"), "latin1");
+      await Promise.race([once(client, "data").catch(() => undefined), sleep(10)]);
+      client.destroy();
+    }
+    expect([await s.who("/"), s.rig.folder.leaderOf("proxy")?.pid]).toEqual(["a", guard]);
   });
 
   it("keeps users' text as text", async () => {

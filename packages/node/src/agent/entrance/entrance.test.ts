@@ -1,0 +1,66 @@
+import { setImmediate as turn } from "node:timers/promises";
+import { expect, it } from "vitest";
+import { leaseMs, stopMs } from "@aether/core/agent-protocol/times";
+import { defaultSettings } from "@aether/core/entrance/settings";
+import { Entrance } from "./entrance.ts";
+import { routingOf } from "./testing/instance.ts";
+
+/** A proxy that runs already, and takes a table only when the test lets it. */
+function stage() {
+  const [leases, applying] = [new Array<number>(), new Array<() => void>()];
+  const entrance = new Entrance({
+    node: "edge",
+    clock: { now: () => 0, after: () => () => undefined },
+    log: { info: () => undefined, warn: () => undefined },
+    address: async () => "192.0.2.7",
+    readSecret: async () => "",
+    onChange: () => undefined,
+    proxy: {
+      running: () => "builtin",
+      renew: (until) => void leases.push(until),
+      apply: () => new Promise((resolve) => applying.push(() => resolve([]))),
+      draining: async () => [],
+      traffic: async () => [],
+      start: async () => undefined,
+      stop: async () => undefined,
+      cut: async () => undefined,
+    },
+  });
+  const obey = async (revision: number, settled = true): Promise<void> => {
+    const things = {
+      "entrance/edge": { ...defaultSettings, closing: false, opened: 1 },
+      "routing/shop": { ...routingOf([]), revision },
+    };
+    entrance.obey({
+      view: { epoch: { generation: 1, index: revision }, things, refused: [] },
+      carries: true,
+      settled,
+      leaseUntil: leaseMs,
+    });
+    await turn();
+  };
+  const finish = async (): Promise<void> => {
+    applying.shift()?.();
+    await turn();
+  };
+  return { leases, applying, obey, finish, receipt: () => entrance.observe().states["routing/shop"] };
+}
+
+it("confirms a revision, and passes its lease on, only when the proxy has it", async () => {
+  const { leases, obey, finish, receipt } = stage();
+  await obey(1);
+  expect([leases, receipt()]).toEqual([[], undefined]);
+  await obey(2);
+  await finish();
+  expect(receipt()).toBeUndefined();
+  await finish();
+  expect(receipt()).toEqual({ revision: 2, draining: [] });
+  // A second is left for the guard's look and its kill.
+  expect(leases.map((until) => until > leaseMs && until < leaseMs + stopMs - 1_000)).toEqual([true, true]);
+});
+
+it("leaves a running proxy its table while the view is not settled, and confirms nothing", async () => {
+  const { leases, applying, obey, receipt } = stage();
+  await obey(1, false);
+  expect([leases.length, applying, receipt()]).toEqual([1, [], undefined]);
+});
