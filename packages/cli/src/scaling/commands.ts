@@ -11,7 +11,7 @@ export const scalingCommands: readonly CommandSpec[] = [
       { line: "aether scaling web", about: "" },
       { line: "aether scaling web --watch", about: "" },
     ],
-    args: [{ name: "service", about: "its name", completion: "app" }],
+    args: [{ name: "service", about: "its name, or that of an application with one service", completion: "app" }],
     flags: [{ name: "watch", short: "w", kind: "switch", about: "keep showing changes" }],
     outputs: tableAndJson,
     load: () => import("./show.ts"),

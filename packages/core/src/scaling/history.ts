@@ -14,6 +14,9 @@ export interface Series {
 /** So many minutes of a window may be unknown, as after a restart. */
 const gapsMax = 15;
 
+/** The figures come from agents. */
+const needMax = 1_000_000;
+
 export class History {
   readonly #needs = new Map<number, number>();
   #newest = 0;
@@ -27,7 +30,7 @@ export class History {
   }
 
   set(minute: number, need: number): void {
-    this.#needs.set(minute, Math.round(1_000 * need) / 1_000);
+    this.#needs.set(minute, Math.round(1_000 * Math.min(need, needMax)) / 1_000);
     this.#newest = Math.max(this.#newest, minute);
     if (this.#needs.size > historyMinutes + windowMinutes)
       for (const each of this.#needs.keys())

@@ -46,7 +46,7 @@ class Story {
 it("adds instances after a stable window above the target, and says with which figures", () => {
   const story = new Story(4);
   expect(story.run(57, { cpu: 3.4 })).toEqual(["57 5 cpu"]);
-  expect(story.why).toBe("cpu: 85% on each of 4 ready over 60s, target 70%");
+  expect(story.why).toBe("cpu: 85% on each of 4 ready over 60s, target 70%, need 4.9");
   expect(story.run(1_000, { cpu: 3.4 })).toEqual([]);
 });
 

@@ -20,13 +20,16 @@ export const scalingHandlers: readonly Handler<ScalingService>[] = [
   handle(routes.get, async ({ parts, leader, askLeader }, { params: { name }, caller }) => {
     const at = await readPoint(parts, "linearizable");
     if (typeof at !== "number") return at;
-    const service = visibleService(parts.store.world, caller, name);
+    const [only, ...others] = parts.store.world.by(services, "application", name);
+    const service =
+      visibleService(parts.store.world, caller, name) ??
+      (only && others.length === 0 ? visibleService(parts.store.world, caller, only.id) : undefined);
     if (service === undefined) return noService(parts.store.world, caller, name);
     const [{ total, floor, scaled }, policy = null] = [service.row, service.row.settings.scaling];
     const fromLeader = async () =>
-      (await askLeader("GET", apiPaths.scaling.live(name))) as Pick<ScalingShown, "live"> | undefined;
+      (await askLeader("GET", apiPaths.scaling.live(service.id))) as Pick<ScalingShown, "live"> | undefined;
     const live = policy && (leader.live(service) ?? (await fromLeader())?.live ?? null);
-    return { service: name, total, floor, ceiling: policy && ceilingOf(policy, floor), policy, scaled, live };
+    return { service: service.id, total, floor, ceiling: policy && ceilingOf(policy, floor), policy, scaled, live };
   }),
   handle(routes.model, async ({ parts, readModel }, { params: { digest }, caller }) => {
     const at = await readPoint(parts, "linearizable");
