@@ -5,6 +5,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 const long = [
   "runtime/guest.process",
   "upgrade/upgrade.process",
+  "cli/src/database.process",
   "failpoints.process",
   "failing-disk.process",
   "from-backup.process",

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { addEntry, type Entry } from "../agent/replication/listing.ts";
 import { whilePaused } from "../agent/replication/pause.ts";
@@ -169,6 +170,23 @@ it.each([true, false])(
     await expect.poll(() => sizes("a")[0], patiently).toBeGreaterThan(before);
   },
 );
+
+it("the end of a copy's pause does not end a snapshot's", async () => {
+  const { sh, run, locate } = await setUp();
+  const size = () => Number(sh("a", "wc -c <a"));
+  sh("a", ": >a");
+  await run("while echo >>a; do sleep 0.01; done");
+  await expect.poll(size, patiently).toBeGreaterThan(1);
+  const copying = whilePaused(locate(), 60_000, () => sleep(100));
+  const growth = await whilePaused(locate(), 60_000, async () => {
+    await copying;
+    await sleep(100);
+    const before = size();
+    await sleep(300);
+    return size() - before;
+  });
+  expect(growth).toBe(0);
+});
 
 it.each(["/..", "/d/../..", "/link/x", "x", "/d", "/\u012e\u012e"])("a listing refuses the path %s", (path) => {
   const listing = new Map<string, Entry>();

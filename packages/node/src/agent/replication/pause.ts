@@ -33,12 +33,23 @@ function groupsOf({ pid }: Writer): readonly number[] {
   return [...groups];
 }
 
-/** `isWhole`: no process of the task can run. Rejects unless the pause outlasts `work`. */
-export async function whilePaused<T>(
-  writer: Writer,
-  maxMs: number,
-  work: (over: AbortSignal, isWhole: boolean) => Promise<T>,
-): Promise<T> {
+/** `isWhole`: no process of the task can run. */
+type Work<T> = (over: AbortSignal, isWhole: boolean) => Promise<T>;
+
+/** By the task's pid: when its last pause has ended. */
+const lastPauses = new Map<Writer["pid"], Promise<unknown>>();
+
+/** Rejects unless the pause outlasts `work`. Pauses of one task take turns, because the end of one would end the other. */
+export function whilePaused<T>(writer: Writer, maxMs: number, work: Work<T>): Promise<T> {
+  const result = Promise.resolve(lastPauses.get(writer.pid)).then(() => pause(writer, maxMs, work));
+  const ended: Promise<unknown> = Promise.allSettled([result]).then(
+    () => lastPauses.get(writer.pid) === ended && lastPauses.delete(writer.pid),
+  );
+  lastPauses.set(writer.pid, ended);
+  return result;
+}
+
+async function pause<T>(writer: Writer, maxMs: number, work: Work<T>): Promise<T> {
   const late = new Error(`what the instance keeps changing cannot be read in a pause of ${maxMs / 1_000}s; raise max_pause`);
   if (maxMs === 0) throw late;
   const [freezer, over] = [freezerOf(writer), new AbortController()];
