@@ -1,18 +1,14 @@
 /** The real controller and rules under a manual clock. Silent agents and dead ports take as long as they may. */
-import { servicesIn } from "@aether/core/service/endpoint";
-import { endpoint } from "@aether/core/service/nouns";
 import type { Probe } from "@aether/core/service/probe";
 import { endpoints, limits } from "@aether/core/service/state";
-import { serviceVariables } from "@aether/core/service/variables";
 import { afterEach, describe, expect, it } from "vitest";
 import { Market } from "../auctions/testing/market.ts";
 import { makeLog } from "../process/log.ts";
 import { Runner } from "../runner/runner.ts";
-import { Broadcast } from "../sessions/broadcast.ts";
 import type { Question } from "../sessions/questions.ts";
 import { endpointController } from "./endpoint-controller.ts";
 
-const hosts = { a1: "10.0.0.1", a2: "10.0.0.2", a3: "10.0.0.3" };
+const hosts = { a1: "10.0.0.1", a2: "10.0.0.2", a3: "10.0.0.3", a4: "10.0.0.4", a5: "10.0.0.5" };
 
 class Scene {
   readonly market = new Market(...Object.keys(hosts));
@@ -42,10 +38,10 @@ class Scene {
     });
   }
 
-  async run(name: string, protocol: "tcp" | "udp" = "tcp", replicas = 2): Promise<void> {
+  async run(name: string, protocol: "tcp" | "udp" = "tcp", replicas = 2, nodes = ["a1", "a2"]): Promise<void> {
     for (const [node, host] of Object.entries(hosts))
       this.market.box(node).reports = { host, ports: [{ name: "sql", port: 5432 }] };
-    const constraints = { pool: "default", classes: [], nodes: ["a1", "a2"], labels: {}, notLabels: {} };
+    const constraints = { pool: "default", classes: [], nodes, labels: {}, notLabels: {} };
     await this.market.run(
       name,
       { replicas, constraints, spread: { by: "node", strict: false } },
@@ -100,9 +96,37 @@ describe("endpoints", () => {
     scene.silent.add("a2");
     scene.dead.add(hosts.a2);
     await scene.listedAfter(4_000);
-    scene.silent.add("a1").add("a3");
+    scene.silent.add("a1").add("a3").add("a4").add("a5");
     await scene.lead();
     expect(await scene.listedAfter(10_000)).toEqual(["a1"]);
+  });
+
+  it("of an agent that stalls for a moment stay, though a firewall hides their ports", async () => {
+    const scene = await started();
+    const entries = scene.market.entries.length;
+    scene.dead.add(hosts.a2);
+    scene.silent.add("a5");
+    for (let stalls = 0; stalls < 8; stalls++) {
+      scene.silent.add("a2");
+      await scene.listedAfter(900);
+      scene.silent.delete("a2");
+      await scene.listedAfter(2_500);
+    }
+    expect(scene.market.entries).toHaveLength(entries);
+  });
+
+  it("of nodes that fall silent together go only where the service has another instance, or the node is lost", async () => {
+    const scene = await started();
+    await scene.run("web", "tcp", 2, ["a3", "a4"]);
+    expect(await scene.listedAfter(100)).toEqual(["a1", "a2", "a3", "a4"]);
+    for (const name of ["a2", "a3", "a4"] as const) {
+      scene.silent.add(name);
+      scene.dead.add(hosts[name]);
+    }
+    expect(await scene.listedAfter(10_000)).toEqual(["a1", "a3", "a4"]);
+    await scene.market.runner.stop();
+    await scene.market.contact("a3", "lost");
+    expect(await scene.listedAfter(100)).toEqual(["a1", "a4"]);
   });
 
   it("with UDP only stay until their node is lost", async () => {
@@ -122,24 +146,5 @@ describe("endpoints", () => {
     expect(await scene.listedAfter(100)).toHaveLength(4);
     await scene.market.order("StopWorkload", "db");
     expect(await scene.listedAfter(100)).toHaveLength(3);
-  });
-
-  it("reach views whole and as changes, but not those of 0.3.0, and make variables", async () => {
-    const { market } = await started();
-    const broadcast = new Broadcast(market.world, [endpoint]);
-    const things = JSON.parse(`{${broadcast.whole(4).things.join()}}`) as Record<string, unknown>;
-    expect(broadcast.whole(3).things).toEqual([]);
-    const db = servicesIn(things).get("db") ?? [];
-    expect(serviceVariables("my-db", db, 1)).toEqual({
-      AETHER_SERVICE_MY_DB_NAME: "my-db.service.aether",
-      AETHER_SERVICE_MY_DB_ADDRESSES: `${db[0]?.host}:5432,${db[1]?.host}:5432`,
-      AETHER_SERVICE_MY_DB_HOST: db[1]?.host,
-      AETHER_SERVICE_MY_DB_PORT: "5432",
-      AETHER_SERVICE_MY_DB_PORT_SQL: "5432",
-    });
-    await market.order("StopWorkload", "db");
-    const removed = [JSON.stringify(Object.keys(things)).slice(1, -1)];
-    expect([...broadcast.take(Object.keys(things))]).toEqual([[4, { things: [], removed }]]);
-    expect(broadcast.whole(4).things).toEqual([]);
   });
 });

@@ -1,5 +1,6 @@
 /** What the leader knows of instances whose agents have fallen silent: docs/internals/names.md. */
 import type { HostPort } from "@aether/core/kernel/address";
+import { workloadOf } from "@aether/core/placement/state";
 import type { EndpointRow } from "@aether/core/service/endpoint";
 import { connectMs, probeTargetsMax, probeTopic, type Probe, type ProbeAnswer } from "@aether/core/service/probe";
 import type { Question, Reply } from "../sessions/questions.ts";
@@ -10,13 +11,15 @@ const pingMs = 1_000;
 /** Other members get 80 % of it. */
 const probeMs = 1.4 * connectMs;
 const [witnessesAsked, sparesOfPool, questionsMax] = [2, 3, 16];
+/** More silent nodes of a pool than both of these point to a fault of the network or of a member. */
+const silentMax = { count: 2, share: 0.2 };
 
 interface Watched {
   readonly endpoints: Map<string, EndpointRow>;
   /** Undefined until this leader has asked. */
   isHeard: boolean | undefined;
   /** While it is silent: whether a witness reached each endpoint, and in which round. */
-  readonly probed: Map<string, { readonly isReached: boolean; readonly round: number }>;
+  readonly probed: Map<string, { readonly isReached: boolean | undefined; readonly round: number }>;
 }
 
 interface Suspect {
@@ -24,6 +27,14 @@ interface Suspect {
   readonly node: Watched;
   readonly pool: string;
   readonly target: HostPort;
+}
+
+interface Round {
+  readonly round: number;
+  /** Ids that a failed probe does not unlist. */
+  readonly spared: ReadonlySet<string>;
+  /** Resolves when the silent nodes have had their second chance. */
+  readonly again: Promise<void>;
 }
 
 export class Reachability {
@@ -81,8 +92,7 @@ export class Reachability {
   async round(): Promise<void> {
     const round = ++this.#round;
     const asked = [...this.#nodes];
-    const names = [...this.#nodes.keys(), ...this.#spares()];
-    const replies = await this.#ask({ names, topic: probeTopic, body: { targets: [] } satisfies Probe, withinMs: pingMs });
+    const replies = await this.#ping([...this.#nodes.keys(), ...this.#spares()]);
     // An agent of 0.3.0 answers with a fault: it is alive, but no witness.
     const heard = new Set(replies.map(({ name }) => name));
     const witnesses = replies.flatMap(({ name, fault }) => (fault === undefined ? name : []));
@@ -98,19 +108,54 @@ export class Reachability {
         if (!isHeard && port !== undefined) suspects.push({ id, node, pool, target: { host, port } });
       }
     }
+    if (suspects.length === 0 || witnesses.length === 0) return;
+    const spared = this.#spared(suspects);
+    const again = this.#askAgain(asked.flatMap(([name]) => (heard.has(name) ? [] : name)));
     await Promise.all(
-      batchesOf(suspects).map((batch, at) => this.#probe(batch, this.#choose(witnesses, batch, round + at), round)),
+      batchesOf(suspects).map((batch, at) =>
+        this.#probe(batch, this.#choose(witnesses, batch, round + at), { round, spared, again }),
+      ),
     );
   }
 
-  async #probe(batch: readonly Suspect[], names: readonly string[], round: number): Promise<void> {
-    if (names.length === 0) return;
+  /** While the witnesses try, an agent that was only slow has a second chance. */
+  async #askAgain(names: readonly string[]): Promise<void> {
+    for (const { name } of await this.#ping(names)) {
+      const node = this.#nodes.get(name);
+      if (node === undefined || node.isHeard === true) continue;
+      node.isHeard = true;
+      node.probed.clear();
+      for (const id of node.endpoints.keys()) this.#onChange(id);
+    }
+  }
+
+  #ping(names: readonly string[]): Promise<readonly Reply[]> {
+    return this.#ask({ names, topic: probeTopic, body: { targets: [] } satisfies Probe, withinMs: pingMs });
+  }
+
+  /** Where much of a pool is silent at once, witnesses may not take a service's last instances. */
+  #spared(suspects: readonly Suspect[]): ReadonlySet<string> {
+    const pools = Map.groupBy(this.#nodes.values(), ({ endpoints }) => endpoints.values().next().value?.pool);
+    const doubted = new Set<string | undefined>();
+    for (const [pool, nodes] of pools) {
+      const silent = nodes.filter(({ isHeard }) => isHeard === false).length;
+      if (silent > Math.max(silentMax.count, silentMax.share * nodes.length)) doubted.add(pool);
+    }
+    if (doubted.size === 0) return new Set();
+    const heard = [...this.#nodes.values()].filter(({ isHeard }) => isHeard);
+    const served = new Set(heard.flatMap(({ endpoints }) => Array.from(endpoints.keys(), workloadOf)));
+    return new Set(suspects.flatMap(({ id, pool }) => (doubted.has(pool) && !served.has(workloadOf(id)) ? id : [])));
+  }
+
+  async #probe(batch: readonly Suspect[], names: readonly string[], { round, spared, again }: Round): Promise<void> {
     const body: Probe = { targets: batch.map(({ target }) => target) };
-    const replies = await this.#ask({ names, topic: probeTopic, body, withinMs: probeMs });
+    const [replies] = await Promise.all([this.#ask({ names, topic: probeTopic, body, withinMs: probeMs }), again]);
     for (const [at, { id, node }] of batch.entries()) {
       const said = new Set(replies.map((reply) => (reply.body as Partial<ProbeAnswer> | null | undefined)?.reached?.[at]));
-      const [isReached, before] = [said.has(true), node.probed.get(id)];
-      if ((!isReached && !said.has(false)) || node.isHeard || !node.endpoints.has(id) || (before?.round ?? 0) > round) continue;
+      const before = node.probed.get(id);
+      if ((!said.has(true) && !said.has(false)) || node.isHeard || !node.endpoints.has(id) || (before?.round ?? 0) > round)
+        continue;
+      const isReached = said.has(true) || (spared.has(id) ? undefined : false);
       node.probed.set(id, { isReached, round });
       if (before?.isReached !== isReached) this.#onChange(id);
     }
