@@ -1,7 +1,7 @@
 /** An endpoint is a healthy instance of a service, as the cluster has listed it. Agents load this file, so it imports no Schema. */
 import type { EndpointFields } from "./events.ts";
 
-/** The row, and what every agent's view has under "endpoint/ID". The id is the placement's. */
+/** The row, and what every agent gets as "endpoint/ID". The id is the placement's. */
 export type EndpointRow = typeof EndpointFields.Type;
 
 export interface Endpoint extends EndpointRow {
@@ -13,16 +13,6 @@ export interface Endpoint extends EndpointRow {
 export function endpointOf(id: string, row: EndpointRow): Endpoint {
   const [service = "", slot = ""] = id.split(".");
   return { id, service, slot, ...row };
-}
-
-const prefix = "endpoint/";
-
-/** The healthy instances of each service in the things of an agent's view, by slot. */
-export function servicesIn(things: Readonly<Record<string, unknown>>): ReadonlyMap<string, readonly Endpoint[]> {
-  const listed = Object.keys(things)
-    .filter((thing) => thing.startsWith(prefix))
-    .map((thing) => endpointOf(thing.slice(prefix.length), things[thing] as EndpointRow));
-  return Map.groupBy(listed.toSorted(bySlot), ({ service }) => service);
 }
 
 /** 2 comes before 10. */

@@ -11,13 +11,5 @@ export const instanceName = ({ service, slot }: Pick<Endpoint, "service" | "slot
   `${service}.${slot}.instance`.toLowerCase();
 export const poolName = ({ pool }: Endpoint): string => `${pool}.pool`.toLowerCase();
 
-/** Each has the endpoint's address, and its first port as SRV. */
-export const namesOf = (endpoint: Endpoint): readonly string[] => [
-  serviceName(endpoint.service),
-  instanceName(endpoint),
-  `${endpoint.service}.${poolName(endpoint)}`,
-  poolName(endpoint),
-];
-
-/** What stands before one of those names to ask for this port (RFC 2782). */
+/** What stands before a name to ask for this port (RFC 2782). */
 export const portLabels = ({ name, protocol }: Port): string => `_${name}._${protocol === "udp" ? "udp" : "tcp"}`;

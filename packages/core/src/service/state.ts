@@ -17,7 +17,7 @@ export const endpoints: Table<EndpointRow, "service" | "cluster"> = {
 export const evolveEndpoint = (_row: EndpointRow | undefined, event: EndpointEvent): EndpointRow | undefined =>
   event.type === "EndpointListed" ? event.endpoint : undefined;
 
-/** Every agent stores every endpoint, so these bound its view. */
+/** Every agent stores every endpoint, so these bound its memory. */
 export const limits = { instancesOfService: 1_000, portsOfCluster: 20_000 };
 
 export const listedPorts = (world: World): number => world.sumBy(endpoints, "cluster", "")["ports"] ?? 0;

@@ -30,5 +30,5 @@ it("an agent whose session began at level 3 gets endpoints once the level is rai
   lab.append([levelSet(3, 4)]);
   lab.append([EndpointListed.of("db.0.00000000", { endpoint: { node: "a1", pool: "default", host: "10.0.0.1", ports: [] } })]);
   await lab.clock.advance(10_000);
-  expect(box.agent.orders.view.things).toHaveProperty(["endpoint/db.0.00000000"]);
+  expect(box.frames.findLast(({ t }) => t === "broadcast")).toHaveProperty(["things", "endpoint/db.0.00000000"]);
 });

@@ -1,44 +1,70 @@
-/** Things that all agents get alike. They are rendered once for each level, and no session remembers them. */
+/** Things that all agents get alike, beside their views. They are rendered once for each level, and no session remembers them. */
+import { currentGeneration } from "@aether/core/generation/state";
 import type { Noun } from "@aether/core/kernel/noun";
 import type { World } from "@aether/core/kernel/world";
+import type { Clock } from "@aether/raft/types";
+import type { Session } from "./session.ts";
 
-/** Parts of a view frame's `things` and `removed`, as JSON. */
-export interface Fragments {
-  readonly things: readonly string[];
-  readonly removed: readonly string[];
+type Reader = Pick<Session, "level" | "link">;
+
+/** Of one level: the text of each thing, and the frame with all of them. */
+interface Rendered {
+  readonly texts: Map<string, string>;
+  whole: string | null;
 }
+
+/** The first that knows the frame. */
+const broadcastLevel = 4;
+/** Of whole frames. When thousands of agents dial at once, their views, heartbeats and Raft come first. */
+const [bytesPerMs, burstMs] = [32_000, 20];
 
 export class Broadcast {
   readonly #world: World;
   readonly #nouns: ReadonlyMap<string, Noun>;
-  /** By level: the text of each thing, and all of them joined. */
-  readonly #levels = new Map<number, { readonly texts: Map<string, string>; whole: Fragments | null }>();
+  readonly #timers: Pick<Clock, "now" | "after">;
+  readonly #levels = new Map<number, Rendered>();
+  readonly #readers = new Set<Reader>();
+  /** They get changes already, but have not had the whole. */
+  readonly #waiting = new Set<Reader>();
+  #nextAt = -Infinity;
+  #cancelPause: (() => void) | undefined;
 
-  constructor(world: World, nouns: readonly Noun[]) {
+  constructor(world: World, nouns: readonly Noun[], timers: Pick<Clock, "now" | "after">) {
     this.#world = world;
     this.#nouns = new Map(nouns.flatMap((noun) => (noun.view?.broadcast ? [[noun.name, noun]] : [])));
+    this.#timers = timers;
   }
 
-  whole(level: number): Fragments {
-    let known = this.#levels.get(level);
-    if (known === undefined) {
-      this.#levels.set(level, (known = { texts: new Map(), whole: null }));
-      for (const noun of this.#nouns.values())
-        for (const { id } of this.#world.all(noun)) {
-          const text = this.#render(`${noun.name}/${id}`, level);
-          if (text !== undefined) known.texts.set(`${noun.name}/${id}`, text);
-        }
-    }
-    return (known.whole ??= { things: joined([...known.texts.values()]), removed: [] });
+  add(reader: Reader): void {
+    if (reader.level < broadcastLevel) return;
+    this.#renderedAt(reader.level);
+    this.#readers.add(reader);
+    this.#waiting.add(reader);
+    this.#sendWhole();
   }
 
-  /** What has changed for each level that {@link whole} was asked for. */
-  take(changed: Iterable<string>): ReadonlyMap<number, Fragments> {
-    const own = [...changed].filter((thing) => this.#nouns.has(thing.slice(0, thing.indexOf("/"))));
-    const changes = new Map<number, Fragments>();
-    for (const [level, known] of own.length === 0 ? [] : this.#levels) {
+  forget(reader: Reader): void {
+    this.#readers.delete(reader);
+    this.#waiting.delete(reader);
+    if (this.#readers.size > 0) return;
+    this.#levels.clear();
+    this.#cancelPause?.();
+    this.#cancelPause = undefined;
+  }
+
+  /** Null: anything may have changed. */
+  applied(changed: Iterable<string> | null): void {
+    if (changed === null) {
+      this.#levels.clear();
+      for (const reader of this.#readers) this.#waiting.add(reader);
+    } else if (this.#levels.size > 0) this.#sendChanges([...changed].filter((thing) => this.#nounOf(thing) !== undefined));
+    this.#sendWhole();
+  }
+
+  #sendChanges(changed: readonly string[]): void {
+    for (const [level, known] of this.#levels) {
       const [things, removed] = [new Array<string>(), new Array<string>()];
-      for (const thing of own) {
+      for (const thing of changed) {
         const text = this.#render(thing, level);
         if (text === known.texts.get(thing)) continue;
         if (text === undefined) known.texts.delete(thing);
@@ -47,22 +73,55 @@ export class Broadcast {
       }
       if (things.length + removed.length === 0) continue;
       known.whole = null;
-      changes.set(level, { things: joined(things), removed: joined(removed) });
+      const frame = frameOf(false, things, removed);
+      for (const reader of this.#readers) if (reader.level === level) reader.link.send(frame);
     }
-    return changes;
   }
 
-  /** Call it when changes have passed that {@link take} did not get. */
-  reset(): void {
-    this.#levels.clear();
+  /** A cluster from a backup has none of these things at first. Until it knows what runs, agents keep what they have. */
+  #sendWhole(): void {
+    if (this.#waiting.size === 0 || this.#cancelPause !== undefined || currentGeneration(this.#world)?.settled === false) return;
+    const now = this.#timers.now();
+    for (const reader of this.#waiting) {
+      if (this.#nextAt > now) {
+        this.#cancelPause = this.#timers.after(Math.ceil(this.#nextAt - now), () => {
+          this.#cancelPause = undefined;
+          this.#sendWhole();
+        });
+        return;
+      }
+      const known = this.#renderedAt(reader.level);
+      known.whole ??= frameOf(true, [...known.texts.values()], []);
+      this.#nextAt = Math.max(this.#nextAt, now - burstMs) + known.whole.length / bytesPerMs;
+      this.#waiting.delete(reader);
+      reader.link.send(known.whole);
+    }
+  }
+
+  #renderedAt(level: number): Rendered {
+    let known = this.#levels.get(level);
+    if (known !== undefined) return known;
+    this.#levels.set(level, (known = { texts: new Map(), whole: null }));
+    for (const noun of this.#nouns.values())
+      for (const { id } of this.#world.all(noun)) {
+        const text = this.#render(`${noun.name}/${id}`, level);
+        if (text !== undefined) known.texts.set(`${noun.name}/${id}`, text);
+      }
+    return known;
+  }
+
+  #nounOf(thing: string): Noun | undefined {
+    return this.#nouns.get(thing.slice(0, thing.indexOf("/")));
   }
 
   #render(thing: string, level: number): string | undefined {
-    const noun = this.#nouns.get(thing.slice(0, thing.indexOf("/")));
+    const noun = this.#nounOf(thing);
     const row = noun && this.#world.get(noun, thing.slice(noun.name.length + 1))?.row;
     const rendered = row === undefined ? undefined : noun?.view?.render(row, level, this.#world);
     return rendered === undefined ? undefined : `${JSON.stringify(thing)}:${JSON.stringify(rendered)}`;
   }
 }
 
-const joined = (texts: readonly string[]): readonly string[] => (texts.length === 0 ? [] : [texts.join()]);
+/** From texts that are JSON already. */
+const frameOf = (whole: boolean, things: readonly string[], removed: readonly string[]): string =>
+  `{"t":"broadcast","whole":${whole},"things":{${things.join()}},"removed":[${removed.join()}]}`;

@@ -6,6 +6,7 @@ import { theCluster } from "@aether/core/cluster/state";
 import { currentGeneration, generationId, generations } from "@aether/core/generation/state";
 import type { Epoch } from "@aether/core/kernel/view";
 import { isOutdated, join, levelRefusal, noGeneration, renew, rowRefusal } from "./admission.ts";
+import { Broadcast } from "./broadcast.ts";
 import { certificateDays, deadlineMs, type AgentCertificate, type SessionPorts } from "./ports.ts";
 import { Questions } from "./questions.ts";
 import { isPlausible, Recorder } from "./receipts.ts";
@@ -46,6 +47,7 @@ export class Hub {
   readonly #connections = new Set<Connection>();
   readonly #sessions = new Map<string, Session>();
   readonly #views: Views;
+  readonly #broadcast: Broadcast;
   readonly #relay: Relay;
   readonly #recorder: Recorder;
   readonly #unsubscribe: () => void;
@@ -61,6 +63,7 @@ export class Hub {
   constructor(p: SessionPorts) {
     this.#p = p;
     this.#views = new Views(p.store.world, p.registry.nouns, this.#sessions);
+    this.#broadcast = new Broadcast(p.store.world, p.registry.nouns, p.timers);
     this.#recorder = new Recorder(p, this.#views, this.#sessions);
     this.#relay = new Relay(p, (session, n, granted) => this.#confirm(session, n, granted));
     this.questions = new Questions(p.timers, this.#sessions);
@@ -146,6 +149,7 @@ export class Hub {
     this.#sessions.set(name, session);
     this.#followRow(session);
     this.#views.sendWhole(session, this.#epoch);
+    if (this.#sessions.get(name) === session) this.#broadcast.add(session);
   }
 
   #serve(session: Session, frame: AgentFrame, text: string): void {
@@ -197,7 +201,6 @@ export class Hub {
   }
 
   #applied(changed: ReadonlySet<string> | null, index: number): void {
-    if (changed === null || this.#sessions.size === 0) this.#views.broadcast.reset();
     if (this.#sessions.size > 0) {
       this.#epoch = { generation: this.#epoch.generation, index };
       if (changed === null || changed.has(generationThing) || changed.has(this.#clusterThing)) this.#followCluster();
@@ -211,6 +214,7 @@ export class Hub {
         this.#views.sendChanges(changed, this.#epoch);
       }
     }
+    this.#broadcast.applied(changed);
     this.#relay.viewed(index);
   }
 
@@ -252,6 +256,7 @@ export class Hub {
     if (typeof session !== "object") return true;
     this.#sessions.delete(session.name);
     this.#views.forget(session);
+    this.#broadcast.forget(session);
     this.#relay.forget(session);
     this.questions.forget(session);
     return true;

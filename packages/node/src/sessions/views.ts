@@ -2,7 +2,6 @@
 import type { Noun } from "@aether/core/kernel/noun";
 import type { Epoch, NounView } from "@aether/core/kernel/view";
 import type { Stored, World } from "@aether/core/kernel/world";
-import { Broadcast, type Fragments } from "./broadcast.ts";
 import type { Session } from "./session.ts";
 
 type Viewed = Noun & { readonly view: NounView };
@@ -11,7 +10,6 @@ type Rendered = string | number | undefined;
 type Changes = Map<string, Rendered>;
 
 export class Views {
-  readonly broadcast: Broadcast;
   readonly #world: World;
   readonly #nouns: ReadonlyMap<string, Viewed>;
   readonly #sessions: ReadonlyMap<string, Session>;
@@ -24,7 +22,6 @@ export class Views {
       nouns.flatMap((noun) => (noun.view === undefined || noun.view.broadcast ? [] : [[noun.name, noun as Viewed]])),
     );
     this.#sessions = sessions;
-    this.broadcast = new Broadcast(world, nouns);
   }
 
   nounOf(thing: string): Viewed | undefined {
@@ -40,11 +37,11 @@ export class Views {
         if (rendered !== undefined) all.set(`${noun.name}/${id}`, rendered);
       }
     }
-    this.#send(session, epoch, all, true, this.broadcast.whole(session.level));
+    this.#send(session, epoch, all, true);
   }
 
   /** One frame for each agent that any of these things concerns. */
-  sendChanges(changed: ReadonlySet<string> | readonly string[], epoch: Epoch): void {
+  sendChanges(changed: Iterable<string>, epoch: Epoch): void {
     const pending = new Map<Session, Changes>();
     for (const thing of this.#withDependants(changed)) {
       const noun = this.nounOf(thing);
@@ -64,10 +61,7 @@ export class Views {
       }
       for (const session of this.#holders.get(thing) ?? []) if (!readers.has(session)) note(session, undefined);
     }
-    const toAll = this.broadcast.take(changed);
-    for (const session of toAll.size === 0 ? [] : this.#sessions.values())
-      if (toAll.has(session.level) && !pending.has(session)) pending.set(session, new Map());
-    for (const [session, changes] of pending) this.#send(session, epoch, changes, false, toAll.get(session.level));
+    for (const [session, changes] of pending) this.#send(session, epoch, changes, false);
   }
 
   /** Says that nothing has changed up to this epoch. */
@@ -108,12 +102,8 @@ export class Views {
   }
 
   /** The frame is put together from texts that are JSON already. */
-  #send(session: Session, epoch: Epoch, changes: Changes, whole: boolean, toAll?: Fragments): void {
-    const [things, removed, refused]: [string[], string[], string[]] = [
-      [...(toAll?.things ?? [])],
-      [...(toAll?.removed ?? [])],
-      [],
-    ];
+  #send(session: Session, epoch: Epoch, changes: Changes, whole: boolean): void {
+    const [things, removed, refused]: [string[], string[], string[]] = [[], [], []];
     for (const [thing, rendered] of changes) {
       this.#record(session, thing, rendered);
       if (rendered === undefined) removed.push(JSON.stringify(thing));

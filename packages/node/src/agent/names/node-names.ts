@@ -5,11 +5,12 @@ import type { AgentClock } from "../ports.ts";
 import type { Launcher } from "../runtime/launcher.ts";
 import type { Task } from "../runtime/runtime.ts";
 import type { Supervisor } from "../work/supervisor.ts";
-import { Directory } from "./directory.ts";
+import { Directory, type Changes } from "./directory.ts";
+import { EndpointsFile } from "./endpoints-file.ts";
 import { NodeResolver, type NodeResolverOptions } from "./node-resolver.ts";
 
 interface NodeNamesOptions extends Omit<NodeResolverOptions, "zone"> {
-  readonly clock: Pick<AgentClock, "now">;
+  readonly clock: AgentClock;
   readonly launcher: Pick<Launcher, "locate">;
   readonly supervisor: () => Pick<Supervisor, "recordOf" | "tasks">;
 }
@@ -20,27 +21,36 @@ const waitMsMax = 30_000;
 export class NodeNames {
   readonly directory: Directory;
   readonly #resolver: NodeResolver;
+  readonly #file: EndpointsFile;
   readonly #o: NodeNamesOptions;
   readonly #waitingSince = new Map<string, number>();
 
   constructor(o: NodeNamesOptions) {
     this.directory = new Directory((id) => o.supervisor().recordOf(id)?.report);
     this.#resolver = new NodeResolver({ ...o, zone: this.directory.zone });
+    this.#file = new EndpointsFile(o, this.directory);
     this.#o = o;
   }
 
   /** Listens for the tasks that an earlier agent has started. */
-  resume(): Promise<void> {
-    return this.#resolver.resume(this.#o.supervisor().tasks, (task) => this.#o.launcher.locate(task).pid);
+  async open(): Promise<void> {
+    await this.#file.load();
+    await this.#resume();
+  }
+
+  take(changes: Changes): void {
+    this.directory.take(changes);
+    this.#file.changed();
   }
 
   /** Call it every few seconds: it follows the node's resolv.conf, and repeats what has failed. */
   async check(): Promise<void> {
-    if (this.#resolver.isStale()) await this.resume();
+    if (this.#resolver.isStale()) await this.#resume();
   }
 
-  close(): Promise<void> {
-    return this.#resolver.close();
+  async close(): Promise<void> {
+    await this.#resolver.close();
+    await this.#file.close();
   }
 
   /** A service without a healthy instance for which the task's start should wait. */
@@ -66,5 +76,9 @@ export class NodeNames {
 
   release(id: string): void {
     this.#waitingSince.delete(id);
+  }
+
+  #resume(): Promise<void> {
+    return this.#resolver.resume(this.#o.supervisor().tasks, (task) => this.#o.launcher.locate(task).pid);
   }
 }

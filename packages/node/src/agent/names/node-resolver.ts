@@ -6,14 +6,14 @@ import { join } from "node:path";
 import { addressText, isLoopback, type HostPort } from "@aether/core/kernel/address";
 import type { AgentFolder } from "../folder.ts";
 import type { AgentPorts } from "../ports.ts";
-import { mountLines, remount } from "../runtime/resolver-mounts.ts";
+import { remount, strictMountLines } from "../runtime/resolver-mounts.ts";
 import type { Task, TaskResolver } from "../runtime/runtime.ts";
 import { obstacleOf, runTool, tolerate } from "../runtime/tool.ts";
 import { textIn } from "../telemetry/reading.ts";
 import { reasonOf } from "../work/record.ts";
 import { Forwarder } from "./forwarder.ts";
 import { listen, type Listener, type Resolver } from "./listener.ts";
-import { dnsPort, nameserversIn, nameserversOf, nsswitchOf, resolvConfOf } from "./resolv-conf.ts";
+import { dnsPort, nameserversIn, nameserversOf, nsswitchOf, resolvConfOf, serversBeyondLoopback } from "./resolv-conf.ts";
 import type { Zone } from "./zone.ts";
 
 export interface NodeResolverOptions {
@@ -23,12 +23,17 @@ export interface NodeResolverOptions {
   readonly log: AgentPorts["log"];
   /** Undefined: those of the node's resolv.conf. */
   readonly upstreams?: readonly HostPort[] | undefined;
+  /** Default: 53. */
+  readonly dnsPort?: number | undefined;
   readonly zone: () => Zone;
 }
 
 const [resolvConf, nsswitchConf] = ["/etc/resolv.conf", "/etc/nsswitch.conf"];
+/** Where systemd-resolved and NetworkManager name the servers behind their stubs. */
+const behindStubs = ["/run/systemd/resolve/resolv.conf", "/run/NetworkManager/no-stub-resolv.conf"];
 /** For an agent that cannot have port 53. It lies below the ports that workloads get. */
 const unprivilegedPort = 10_053;
+const withoutPort = `workloads keep the node's resolv.conf; the resolver is on port ${unprivilegedPort}`;
 const subnetsFile = "container-subnets.json";
 
 export class NodeResolver {
@@ -41,20 +46,25 @@ export class NodeResolver {
   #subnetsSaved: Promise<unknown> | undefined;
   #nodeConf = { text: "", stamp: "" };
   #upstreams: readonly HostPort[] = [];
+  #port: number;
+  /** The files that QEMU reads. */
+  readonly #machineFiles = new Set<string>();
   #canMount: Promise<boolean> | undefined;
   #lastFault = "";
   #hasFailed = false;
 
   constructor(options: NodeResolverOptions) {
     this.#o = options;
+    this.#port = options.dnsPort ?? dnsPort;
     this.#readNodeConf();
   }
 
   /** Listens for the task, and says how it gets there. Undefined: it keeps the node's resolvers. Never rejects. */
   async attach(task: Task): Promise<TaskResolver | undefined> {
+    this.#leavePortTo([task]);
     try {
       if (task.template.dns === false) return undefined;
-      if (task.template.kind !== "container") return await this.#onLoopback(task.tenant);
+      if (task.template.kind !== "container") return await this.#onLoopback(task);
       if (process.getuid?.() !== 0) return undefined;
       const { subnetsOf } = await import("../runtime/container/networks.ts");
       await this.#admit(task.tenant, await subnetsOf(task.tenant));
@@ -67,10 +77,11 @@ export class NodeResolver {
   /** Listens for tasks that an earlier agent has started. `pidOf`: a task's process, while it runs. */
   async resume(tasks: readonly Task[], pidOf: (task: Task) => number | undefined): Promise<void> {
     this.#hasFailed = false;
+    this.#leavePortTo(tasks);
     const attached = tasks.filter(({ resolver }) => resolver !== undefined);
     const onHost = attached.filter(({ template }) => template.kind !== "container");
     const warn = (error: unknown): undefined => this.#warn(error);
-    for (const tenant of new Set(onHost.map((task) => task.tenant))) await this.#onLoopback(tenant).catch(warn);
+    for (const task of new Map(onHost.map((one) => [fileNameOf(one), one])).values()) await this.#onLoopback(task).catch(warn);
     if (onHost.length < attached.length)
       await this.#admit(null, [])
         .then(() => this.#forContainers())
@@ -83,27 +94,44 @@ export class NodeResolver {
     return this.#readNodeConf() || this.#hasFailed;
   }
 
+  /** QEMU asks only the first server in its file, so that becomes the node's until the next agent listens. */
   async close(): Promise<void> {
+    const servers = this.#upstreams.flatMap(({ host, port }) => (port === dnsPort ? host : []));
+    try {
+      if (servers.length > 0)
+        for (const name of this.#machineFiles) this.#write(name, resolvConfOf(this.#nodeConf.text, servers));
+    } catch (error) {
+      this.#warn(error);
+    }
     for (const listening of this.#listeners.values()) (await listening.catch(() => undefined))?.close();
   }
 
-  async #onLoopback(tenant: string | null): Promise<TaskResolver> {
+  /** A workload could not listen on port 53 of all addresses beside the agent. */
+  #leavePortTo(tasks: readonly Task[]): void {
+    if (this.#port !== dnsPort || !tasks.some(({ template }) => template.ports.some(({ host }) => host === dnsPort))) return;
+    this.#port = unprivilegedPort;
+    this.#o.log.warn("resolver-port-taken", { why: "a workload has port 53", next: withoutPort });
+  }
+
+  async #onLoopback(task: Task): Promise<TaskResolver> {
+    const { tenant } = task;
     const [a, b, c] = this.#octets(`tenant ${tenant ?? ""}`);
     const tenantAt = (source: string) => (isLoopback(source) ? tenant : undefined);
     const listener = await this.#listen(`127.${a}.${b}.${c}`, tenantAt);
     if (listener.port !== dnsPort) return { address: addressText(listener), nameservers: [], files: {} };
     const nameservers = nameserversOf(listener.host, this.#upstreams);
     const nsswitch = nsswitchOf(textIn(nsswitchConf));
+    if (task.template.kind === "vm") this.#machineFiles.add(fileNameOf(task));
     const files = {
-      [resolvConf]: this.#write(`resolv.${tenant ?? ""}.conf`, resolvConfOf(this.#nodeConf.text, nameservers)),
+      [resolvConf]: this.#write(fileNameOf(task), resolvConfOf(this.#nodeConf.text, nameservers)),
       ...(nsswitch !== null && { [nsswitchConf]: this.#write("nsswitch.conf", nsswitch) }),
     };
-    this.#canMount ??= obstacleOf(runTool("/usr/bin/unshare", ["--mount", "/bin/sh", "-ec", mountLines(files).join("\n")])).then(
-      (why) => {
-        if (why !== null) this.#o.log.warn("resolver-not-mounted", { why, next: "processes keep the node's resolv.conf" });
-        return why === null;
-      },
-    );
+    this.#canMount ??= obstacleOf(
+      runTool("/usr/bin/unshare", ["--mount", "/bin/sh", "-ec", strictMountLines(files).join("\n")]),
+    ).then((why) => {
+      if (why !== null) this.#o.log.warn("resolver-not-mounted", { why, next: "processes keep the node's resolv.conf" });
+      return why === null;
+    });
     return { address: addressText(listener), nameservers, files: (await this.#canMount) ? files : {} };
   }
 
@@ -119,7 +147,9 @@ export class NodeResolver {
       host,
       (source) => [...this.#subnets.values()].find(({ range }) => range.check(source))?.tenant,
     );
-    const reachable = this.#upstreams.filter((upstream) => !isLoopback(upstream.host));
+    const reachable = serversBeyondLoopback(this.#upstreams, () =>
+      this.#o.upstreams ? "" : behindStubs.map((path) => textIn(path)).join("\n"),
+    );
     return {
       address: addressText(listener),
       nameservers: listener.port === dnsPort ? nameserversOf(host, reachable) : [],
@@ -145,9 +175,8 @@ export class NodeResolver {
   #listen(host: string, tenantAt: Resolver["tenantAt"]): Promise<Listener> {
     const open = async (): Promise<Listener> => {
       const resolver = { zone: this.#o.zone, forwarder: this.#forwarder, tenantAt };
-      const listener = await listen(host, dnsPort, resolver).catch((error: unknown) => {
-        const next = `workloads keep the node's resolv.conf; the resolver is on port ${unprivilegedPort}`;
-        if (process.getuid?.() === 0) this.#o.log.warn("resolver-port-taken", { why: reasonOf(error), next });
+      const listener = await listen(host, this.#port, resolver).catch((error: unknown) => {
+        if (process.getuid?.() === 0) this.#o.log.warn("resolver-port-taken", { why: reasonOf(error), next: withoutPort });
         return listen(host, unprivilegedPort, resolver);
       });
       this.#o.log.info("resolver-listening", { address: addressText(listener) });
@@ -195,6 +224,8 @@ export class NodeResolver {
     return undefined;
   }
 }
+
+const fileNameOf = ({ tenant, template }: Task): string => `${template.kind === "vm" ? "qemu" : "resolv"}.${tenant ?? ""}.conf`;
 
 function stampOf(path: string): string {
   try {

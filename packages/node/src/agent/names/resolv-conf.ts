@@ -1,6 +1,6 @@
 /** The node's own resolvers, and the files that point a workload to the agent's: resolv.conf(5), nsswitch.conf(5). */
 import { isIP } from "node:net";
-import { parseAddress, type HostPort } from "@aether/core/kernel/address";
+import { isLoopback, parseAddress, type HostPort } from "@aether/core/kernel/address";
 
 export const dnsPort = 53;
 /** As many as glibc and musl use. */
@@ -21,6 +21,12 @@ export function nameserversIn(resolvConf: string): readonly HostPort[] {
     isIP(host) === 0 ? [] : host,
   );
   return (hosts.length === 0 ? ["127.0.0.1"] : hosts).slice(0, serversMax).map((host) => ({ host, port: dnsPort }));
+}
+
+/** Those that a container can reach. `behindStub` reads the resolv.conf in which a local stub names its own servers. */
+export function serversBeyondLoopback(upstreams: readonly HostPort[], behindStub: () => string): readonly HostPort[] {
+  const isFar = ({ host }: HostPort): boolean => !isLoopback(host);
+  return (upstreams.length === 0 || upstreams.some(isFar) ? upstreams : nameserversIn(behindStub())).filter(isFar);
 }
 
 /** The node's resolvers follow the agent's, so that other names resolve while the agent is down. */

@@ -11,7 +11,7 @@ import { dig, digShort, hasDig } from "../../names/testing/servers.ts";
 import { Forwarder } from "./forwarder.ts";
 import { listen } from "./listener.ts";
 import { answerProbe } from "./probe.ts";
-import { nameserversIn, nameserversOf, nsswitchOf, parseUpstreams, resolvConfOf } from "./resolv-conf.ts";
+import { nameserversIn, nameserversOf, nsswitchOf, parseUpstreams, resolvConfOf, serversBeyondLoopback } from "./resolv-conf.ts";
 import { respond } from "./respond.ts";
 import { framed, messagesOf, nameBytes, parseMessage, types, words } from "./wire.ts";
 import { Zone } from "./zone.ts";
@@ -22,13 +22,14 @@ const ports = [
 ] as const;
 const at = (instance: string, host: string, more: Partial<EndpointRow> = {}) =>
   endpointOf(`${instance}.00000000`, { node: "a1", pool: "default", host, ports, ...more });
-const zone = new Zone([
+const endpoints = [
   at("db.0", "10.0.0.1"),
   at("db.1", "10.0.0.1"),
   at("db.2", "fd00::1:2"),
   at("till.0", "10.0.0.7", { tenant: "shop", pool: "Edge.West" }),
   ...Array.from({ length: 1_000 }, (_, n) => at(`web.${n}`, `10.1.${n >> 8}.${n & 255}`, { pool: "web" })),
-]);
+];
+const zone = new Zone(Map.groupBy(endpoints, ({ service }) => service));
 const query = (name: string, id = 7): Buffer =>
   Buffer.concat([words(id, 0x1_00, 1, 0, 0, 0), nameBytes(name), words(types.A, 1)]);
 
@@ -93,6 +94,9 @@ describe.skipIf(!hasDig)("the resolver", () => {
     [null, "nothing.service.aether A", "NXDOMAIN 0 1"],
     [null, "till.service.aether AAAA", "NOERROR 0 1"],
     [null, "service.aether A", "NOERROR 0 1"],
+    [null, "west.pool.aether A", "NOERROR 0 1"],
+    [null, "1.instance.aether A", "NOERROR 0 1"],
+    [null, "db.web.pool.aether A", "NXDOMAIN 0 1"],
     [null, "_tcp.db.service.aether SRV", "NOERROR 0 1"],
     [null, "_sql._udp.db.service.aether SRV", "NXDOMAIN 0 1"],
     [null, String.raw`db\.service.aether A`, "NXDOMAIN 0 1"],
@@ -171,4 +175,35 @@ it("a workload's files put the agent first, and keep the rest of the node's", ()
       parseUpstreams(text)?.map(({ port }) => port),
     ),
   ).toEqual([[], [53, 54], undefined, undefined, undefined]);
+});
+
+it("forwards over TCP what came over TCP", async () => {
+  const [far, closed] = [await resolver(), await resolver()];
+  closed.close();
+  const bytes = query("web.service.aether", 9);
+  const asked = { bytes, question: parseMessage(bytes)!.questions[0]!, hasEdns: false, bytesMax: 65_535 };
+  const answer = parseMessage(await new Forwarder(() => [closed, far]).forward({ ...asked, transport: "tcp" }, null));
+  expect([answer?.id, answer?.answers.length]).toEqual([9, 1_000]);
+});
+
+it("a container falls back on the servers behind a stub on the node's loopback", () => {
+  const [stub, behind] = [nameserversIn("nameserver 127.0.0.53"), "nameserver 10.0.0.2\nnameserver ::1"];
+  expect(serversBeyondLoopback(stub, () => behind)).toEqual([{ host: "10.0.0.2", port: 53 }]);
+  expect(serversBeyondLoopback(nameserversIn("nameserver 10.0.0.3"), () => behind)).toEqual([{ host: "10.0.0.3", port: 53 }]);
+  expect([serversBeyondLoopback([], () => behind), serversBeyondLoopback(stub, () => "")]).toEqual([[], []]);
+});
+
+it("takes turns also for a client that asks for something else in between, and answers each under its own id", () => {
+  const pair = new Zone(
+    new Map([
+      ["db", [at("db.0", "10.0.0.1"), at("db.1", "10.0.0.2")]],
+      ["web", [at("web.0", "10.0.0.3")]],
+    ]),
+  );
+  const ask = (name: string, id: number, tenant: string | null = null) =>
+    respond(query(name, id), "udp", () => pair, tenant) as Buffer;
+  const answers = [1, 2].map((id) => [ask("db.service.aether", id), ask("web.service.aether", id)][0]!);
+  expect(answers.map((answer) => answer.readUInt16BE(0))).toEqual([1, 2]);
+  expect(new Set(answers.map((answer) => answer.at(-1)))).toEqual(new Set([1, 2]));
+  expect(parseMessage(ask("db.service.aether", 3, "shop"))?.answers).toEqual([]);
 });

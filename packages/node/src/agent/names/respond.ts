@@ -1,4 +1,5 @@
 /** From a query's bytes to its answer. It does no I/O. */
+import { randomInt } from "node:crypto";
 import {
   classes,
   flags,
@@ -12,7 +13,7 @@ import {
   words,
   type Question,
 } from "./wire.ts";
-import { isInZone, soaRecord, type Zone } from "./zone.ts";
+import { isInZone, soaRecord, type Records, type Zone } from "./zone.ts";
 
 export type Transport = "udp" | "tcp";
 
@@ -32,11 +33,61 @@ const optRecord = (ttl: number): Buffer => recordBytes(nameBytes(""), types.OPT,
 /** BADVERS is 16, and its upper bits stand in the first byte of the TTL. */
 const [opt, badVersionOpt] = [optRecord(0), optRecord(1 << 24)];
 
-let turn = 0;
+/** What a query has led to, for the next one with the same bytes. */
+interface Prepared {
+  readonly query: Query;
+  readonly records: Records | null;
+  /** The answer for each turn of the rotation, made when it is first due. */
+  readonly answers: (Buffer | undefined)[];
+}
+
+/** The agent runs without V8's optimising compilers, so parsing a query again would cost more than its system calls. */
+const prepared = { zone: undefined as Zone | undefined, byQuery: new Map<string, Prepared>(), bytes: 0 };
+const preparedBytesMax = 2 ** 20;
+const turns = new WeakMap<Records, number>();
 
 /** The answer; or the query, when it is for the upstream; or null, when it gets no answer. */
 export function respond(bytes: Buffer, transport: Transport, zone: () => Zone, tenant: string | null): Buffer | Query | null {
-  if (bytes.length < headerBytes || (bytes.readUInt16BE(2) & flags.QR) !== 0) return null;
+  if (bytes.length < headerBytes) return null;
+  if (prepared.zone !== zone() || prepared.bytes > preparedBytesMax) {
+    prepared.byQuery.clear();
+    prepared.zone = zone();
+    prepared.bytes = 0;
+  }
+  const key = `${transport} ${tenant ?? ""} ${bytes.toString("latin1", 2)}`;
+  let known = prepared.byQuery.get(key);
+  if (known === undefined) {
+    const query = read(bytes, transport);
+    if (query === null || Buffer.isBuffer(query) || !isInZone(query.question.name)) return query;
+    if (query.question.class !== classes.IN && query.question.class !== classes.ANY) return emptyAnswer(query, rcodes.REFUSED);
+    known = { query, records: prepared.zone.lookUp(tenant, query.question.name, query.question.type), answers: [] };
+    prepared.byQuery.set(key, known);
+    prepared.bytes += 500 + 2 * bytes.length;
+  }
+  const turn = known.records === null ? 0 : nextTurn(known.records);
+  let answer = known.answers[turn];
+  if (answer === undefined) {
+    answer = known.answers[turn] = answerOf(known, turn);
+    prepared.bytes += 200 + answer.length;
+  }
+  const own = Buffer.allocUnsafe(answer.length);
+  own.set(answer);
+  own.writeUInt16BE(bytes.readUInt16BE(0));
+  return own;
+}
+
+/** Each set of records counts for itself: with one count, a client that asks for two names in turn would always get the same of two instances. */
+function nextTurn(records: Records): number {
+  const count = records.answers.length;
+  if (count < 2) return 0;
+  const turn = ((turns.get(records) ?? randomInt(count)) + 1) % count;
+  turns.set(records, turn);
+  return turn;
+}
+
+/** The query, or the answer that refuses it. */
+function read(bytes: Buffer, transport: Transport): Buffer | Query | null {
+  if ((bytes.readUInt16BE(2) & flags.QR) !== 0) return null;
   if ((bytes.readUInt16BE(2) & flags.opcode) !== 0) return header(bytes, rcodes.NOTIMP, 0, 0, 0, 0);
   // Only the OPT record, and perhaps a signature, may follow the question.
   const isPlain = bytes.readUInt32BE(4) === 0x1_00_00 && bytes.readUInt32BE(8) <= 2;
@@ -48,13 +99,15 @@ export function respond(bytes: Buffer, transport: Transport, zone: () => Zone, t
   if (edns !== undefined && (edns.ttl & 0xff_00_00) !== 0)
     return Buffer.concat([header(bytes, 0, 1, 0, 0, 1), questionOf(query), badVersionOpt]);
   if (question.type === types.AXFR || question.type === types.IXFR) return emptyAnswer(query, rcodes.REFUSED);
-  if (!isInZone(question.name)) return query;
-  if (question.class !== classes.IN && question.class !== classes.ANY) return emptyAnswer(query, rcodes.REFUSED);
-  const found = zone().lookUp(tenant, question.name, question.type);
+  return query;
+}
+
+function answerOf({ query, records: found }: Prepared, turn: number): Buffer {
+  const { bytesMax, question, transport } = query;
   if (found === null || found.answers.length === 0)
     return message(query, flags.AA | (found === null ? rcodes.NXDOMAIN : 0), [], [soaRecord], []);
   const room = bytesMax - question.end - (query.hasEdns ? opt.length : 0);
-  const answers = fitting(found.answers, (turn = (turn + 1) % 2 ** 30), room);
+  const answers = fitting(found.answers, turn, room);
   const isWhole = answers.records.length === found.answers.length;
   const extra = isWhole ? fitting(found.additionals, 0, answers.room).records : [];
   return message(query, flags.AA | (isWhole || transport === "tcp" ? 0 : flags.TC), answers.records, [], extra);

@@ -1,6 +1,6 @@
-/** The records of the cluster's domain, for the endpoints of one view. */
+/** The records of the cluster's domain, for the endpoints of one moment. */
 import { isVisibleTo, type Endpoint } from "@aether/core/service/endpoint";
-import { clusterDomain, instanceName, namesOf, portLabels, serviceName } from "@aether/core/service/naming";
+import { clusterDomain, instanceName, poolName, portLabels, serviceName } from "@aether/core/service/naming";
 import { addressData, nameBytes, questionName, recordBytes, srvData, types, words } from "./wire.ts";
 
 /** Also of negative answers. */
@@ -26,19 +26,24 @@ export const isInZone = (name: string): boolean => name === clusterDomain || nam
 
 /** The endpoints that make a name exist: those that have it, and those with a name below it. */
 interface Holders {
-  readonly own: Endpoint[];
-  readonly below: Endpoint[];
+  readonly own?: readonly Endpoint[];
+  readonly below?: readonly Endpoint[];
 }
 
 export class Zone {
-  readonly #services: ReadonlyMap<string, Endpoint[]>;
-  /** Every name without the domain. Most queries are for a service, and do without it. */
-  #names: ReadonlyMap<string, Holders> | undefined;
+  readonly #services: ReadonlyMap<string, readonly Endpoint[]>;
+  readonly #serves: (endpoint: Endpoint) => boolean;
+  /** Most queries are for a service or an instance, and do without these. */
+  #endpoints: readonly Endpoint[] | undefined;
+  #slots: ReadonlyMap<string, readonly Endpoint[]> | undefined;
+  #pools: ReadonlyMap<string, readonly Endpoint[]> | undefined;
   readonly #cache = new Map<string, Records | null>();
   #cachedBytes = 0;
 
-  constructor(endpoints: Iterable<Endpoint>) {
-    this.#services = Map.groupBy(endpoints, ({ service }) => service);
+  /** Make a new one when either changes. */
+  constructor(services: ReadonlyMap<string, readonly Endpoint[]>, serves = (_endpoint: Endpoint) => true) {
+    this.#services = services;
+    this.#serves = serves;
   }
 
   /** Null: for this tenant there is no such name, nor one below it (RFC 8020). `name` is in the zone. */
@@ -61,9 +66,10 @@ export class Zone {
       return type === types.SOA ? { answers: [recordBytes(questionName, type, ttlSeconds, soaData)], additionals: [] } : noData;
     const [, labels = "", name = ""] = /^((?:_[a-z0-9-]+\.)?_(?:tcp|udp)\.)?(.*)$/s.exec(relative) ?? [];
     const { own = [], below = [] } = this.#holdersOf(name);
-    const visible = own.filter((endpoint) => isVisibleTo(tenant, endpoint));
+    const counts = (endpoint: Endpoint): boolean => isVisibleTo(tenant, endpoint) && this.#serves(endpoint);
+    const visible = own.filter(counts);
     if (labels === "") {
-      if (visible.length === 0) return below.some((endpoint) => isVisibleTo(tenant, endpoint)) ? noData : null;
+      if (visible.length === 0) return below.some(counts) ? noData : null;
       return type === types.SRV ? srvRecords(visible, ({ ports }) => ports[0]) : addressRecords(visible, type);
     }
     const named = srvRecords(visible, ({ ports }) => ports.find((port) => `${portLabels(port)}.` === labels));
@@ -71,27 +77,27 @@ export class Zone {
     return visible.some(({ ports }) => ports.some((port) => `.${portLabels(port)}.`.endsWith(`.${labels}`))) ? noData : null;
   }
 
-  #holdersOf(name: string): Partial<Holders> {
-    const [first = ""] = name.split(".");
-    if (name === serviceName(first)) return { own: this.#services.get(first) ?? [] };
-    return (this.#names ??= indexOf([...this.#services.values()].flat())).get(name) ?? {};
+  /** The names are those of core's `naming.ts`, read backwards, so that a change need not index all of them. */
+  #holdersOf(name: string): Holders {
+    const [first = "", ...rest] = name.split(".");
+    const instances = this.#services.get(first) ?? [];
+    if (name === "service" || name === "instance" || name === "pool") return { below: this.#all() };
+    if (name === serviceName(first)) return { own: instances };
+    if (name === `${first}.instance`)
+      return { below: (this.#slots ??= Map.groupBy(this.#all(), ({ slot }) => slot.toLowerCase())).get(first) ?? [] };
+    if (rest.at(-1) === "instance") return { own: instances.filter((one) => instanceName(one) === name) };
+    if (rest.at(-1) !== "pool") return {};
+    const pools = (this.#pools ??= Map.groupBy(this.#all(), poolName));
+    return {
+      own: [...(pools.get(name) ?? []), ...instances.filter((one) => poolName(one) === rest.join("."))],
+      // A pool's name may have dots.
+      below: [...pools].flatMap(([pool, endpoints]) => (pool.endsWith(`.${name}`) ? endpoints : [])),
+    };
   }
-}
 
-function indexOf(endpoints: readonly Endpoint[]): ReadonlyMap<string, Holders> {
-  const names = new Map<string, Holders>();
-  const holders = (name: string): Holders => {
-    const found = names.get(name) ?? { own: [], below: [] };
-    names.set(name, found);
-    return found;
-  };
-  for (const endpoint of endpoints)
-    for (const name of namesOf(endpoint)) {
-      holders(name).own.push(endpoint);
-      for (let dot = name.indexOf("."); dot >= 0; dot = name.indexOf(".", dot + 1))
-        holders(name.slice(dot + 1)).below.push(endpoint);
-    }
-  return names;
+  #all(): readonly Endpoint[] {
+    return (this.#endpoints ??= [...this.#services.values()].flat());
+  }
 }
 
 /** ANY gets the addresses, as RFC 8482 allows. */

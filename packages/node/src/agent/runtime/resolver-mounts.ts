@@ -7,7 +7,11 @@ import { textIn } from "../telemetry/reading.ts";
 import type { Task, TaskResolver } from "./runtime.ts";
 import { runTool } from "./tool.ts";
 
+/** For a start. The node's file may be missing at this moment: the program then starts with what the node has. */
 export const mountLines = (files: TaskResolver["files"] = {}): readonly string[] =>
+  strictMountLines(files).map((line) => `${line} || :`);
+
+export const strictMountLines = (files: TaskResolver["files"]): readonly string[] =>
   Object.entries(files).map(([path, source]) => `/bin/mount -n --bind -o ro ${quoted(source)} ${quoted(path)}`);
 
 /** For a command that runs as the agent's user. Its PATH may be the workload's. */
@@ -37,7 +41,7 @@ export async function remount({ resolver }: Pick<Task, "resolver">, pid: number 
     // In a user namespace of its own, the workload may have chosen what /bin/sh is. It cannot come back from there.
     if (readlinkSync(`/proc/${pid}/ns/user`) !== readlinkSync("/proc/self/ns/user")) return;
     if (readlinkSync(held) === readlinkSync("/proc/self/ns/mnt")) return;
-    await runTool("nsenter", [`--mount=${held}`, "/bin/sh", "-ec", mountLines(Object.fromEntries(lost)).join("\n")]);
+    await runTool("nsenter", [`--mount=${held}`, "/bin/sh", "-ec", strictMountLines(Object.fromEntries(lost)).join("\n")]);
   } finally {
     await namespace.close();
   }

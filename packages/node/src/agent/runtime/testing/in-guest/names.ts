@@ -11,10 +11,11 @@ import { noInputs } from "../task.ts";
 import { containers, dataDir, launch, launcher, sh, taskNamed } from "./stage.ts";
 
 const place = { node: "a1", pool: "default", ports: [] };
-const zone = new Zone([
+const endpoints = [
   endpointOf("till.0.00000000", { ...place, host: "192.0.2.7", tenant: "shop" }),
   endpointOf("db.0.00000000", { ...place, host: "192.0.2.8" }),
-]);
+];
+const zone = new Zone(Map.groupBy(endpoints, ({ service }) => service));
 const folder = new AgentFolder(dataDir, {
   writeDurably: async (path, content) => writeFileSync(path, content),
   takeLock: () => Promise.reject(new Error("unused")),
