@@ -42,6 +42,7 @@ const ofAgent = {
 const ofMember = {
   joined: { name: text, clusterId: text, origin: text, generation: count, ca: text, certificate: text },
   view: { epoch, level: count, whole: flag, things: table, removed: texts, refused: table },
+  broadcast: { whole: flag, things: table, removed: texts },
   confirmed: { n: count, lease: flag, leaseMs: count, beatMs: count },
   recorded: { sequence: count, things: texts },
   certificate: { certificate: text, ca: optional(text), succession: optional(struct(succession)) },

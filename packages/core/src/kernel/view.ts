@@ -17,7 +17,7 @@ export interface Stamp {
 export interface NounView<R = unknown> {
   /** Who gets a thing: every agent, the agent whose name is its id, those that an index of the noun names, or those with a row in another noun. */
   readonly to: "all" | "self" | { readonly index: string } | { readonly agentsIn: string };
-  /** For many things that go to "all" and have neither `needs` nor receipts: a member keeps them once, not for each session. */
+  /** For many things that go to "all" and have neither `needs` nor receipts: they travel in `broadcast` frames, beside the view. */
   readonly broadcast?: true;
   /** The feature level that an agent needs for this row. An older agent gets only the thing's name. Default: any level. */
   needs?(row: R): number;

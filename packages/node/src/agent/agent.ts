@@ -134,6 +134,7 @@ export class Agent {
 
   #receive(frame: MemberFrame, clusterId: string): void {
     if (frame.t === "view") this.#takeView(frame);
+    else if (frame.t === "broadcast") this.#p.onBroadcast?.(frame);
     else if (frame.t === "certificate") this.#takeCertificate(frame, clusterId);
     else if (frame.t === "ask") void this.#answer(frame);
     else if (frame.t === "refused" && (frame.reason === "left" || frame.reason === "revoked"))

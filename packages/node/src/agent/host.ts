@@ -9,6 +9,7 @@ export interface AgentHost {
   readonly workloadHost?: string | undefined;
   /** AETHER_DNS_UPSTREAM, if it is set. */
   readonly upstreams?: readonly HostPort[] | undefined;
+  readonly dnsPort?: number | undefined;
   /** "off", "auto", or the path of a device. */
   readonly watchdog?: string;
   readonly log: AgentPorts["log"];

@@ -50,6 +50,8 @@ export interface NodeWorkOptions extends Pick<AgentPorts, "boot" | "clock" | "lo
   readonly watchdog?: string | undefined;
   /** Where other names than the cluster's are resolved. Default: by the node's resolv.conf. */
   readonly upstreams?: readonly HostPort[] | undefined;
+  /** Of the node's resolver. Default: 53. */
+  readonly dnsPort?: number | undefined;
   readonly onChange: () => void;
 }
 
@@ -61,6 +63,7 @@ const restFactor = 50;
 const closeMs = 2_000;
 
 export class NodeWork implements Work {
+  readonly names: NodeNames;
   readonly #o: NodeWorkOptions;
   readonly #store: TaskStore;
   readonly #runtimes: Runtimes;
@@ -70,7 +73,6 @@ export class NodeWork implements Work {
   readonly #deadman: Deadman;
   readonly #supervisor: Supervisor;
   readonly #jobs: LazyJobs;
-  readonly #names: NodeNames;
   #view = emptyView;
   #volumes: ReadonlyMap<string, VolumeOrder> = new Map();
   #lostPromotions = {};
@@ -87,8 +89,8 @@ export class NodeWork implements Work {
     await work.#deadman.open(stored.leaseUntil);
     for (const { id, ports } of work.#supervisor.tasks)
       for (const port of Object.values(ports)) await work.#resources.ports.claim(id, port);
-    await work.#names.resume();
-    void work.#repeat(everyMs.use, 1, () => work.#names.check());
+    await work.names.open();
+    void work.#repeat(everyMs.use, 1, () => work.names.check());
     const measure = (): Promise<void> => work.#meter.measure(work.#supervisor.tasks, work.#view);
     await sleep(firstSampleMs).then(measure);
     void work.#repeat(everyMs.use, 1, measure);
@@ -103,10 +105,10 @@ export class NodeWork implements Work {
     this.#runtimes = runtimes;
     this.#needs = new Needs(o.clock, (need) => probeNeed(need, runtimes, readSecret, this.#supervisor.tasks));
     this.#meter = new Meter(o.folder.path, runtimes.launcher);
-    this.#names = new NodeNames({ ...o, launcher: runtimes.launcher, supervisor: () => this.#supervisor });
+    this.names = new NodeNames({ ...o, launcher: runtimes.launcher, supervisor: () => this.#supervisor });
     this.#resources = new Resources({
       ...o,
-      names: this.#names,
+      names: this.names,
       store,
       runtimes,
       secrets: new TaskSecrets(o),
@@ -142,7 +144,7 @@ export class NodeWork implements Work {
       checkHealth: (task, signal) => checkHealth(task, (command) => this.exec(task.id, { command }), signal),
       onChange: () => {
         this.#jobs.tasksChanged();
-        this.#names.directory.forget();
+        this.names.directory.forget();
         clearImmediate(this.#change);
         this.#change = setImmediate(o.onChange);
       },
@@ -152,7 +154,6 @@ export class NodeWork implements Work {
 
   obey(orders: Orders): void {
     this.#view = orders.view;
-    this.#names.directory.follow(orders.view);
     const leaseCounts = this.#deadman.renew(orders.leaseUntil, ownView(orders.view, this.#o.node)?.watchdog);
     this.#supervisor.obey(leaseCounts ? orders : { ...orders, leaseUntil: 0 });
     this.#replicate(orders);
@@ -212,7 +213,7 @@ export class NodeWork implements Work {
       Promise.all([this.#supervisor.close(), this.#replicator?.close(), this.#jobs.close()]),
       sleep(closeMs, undefined, { ref: false }),
     ]);
-    await Promise.all([this.#deadman.close(), this.#names.close()]);
+    await Promise.all([this.#deadman.close(), this.names.close()]);
     for (const { id } of this.#supervisor.tasks) this.#resources.ports.release(id);
   }
 

@@ -1,5 +1,5 @@
 /** What an agent keeps, and what it needs of its machine. The process and the simulator differ only in these. */
-import type { Link } from "@aether/core/agent-protocol/frames";
+import type { Frame, Link } from "@aether/core/agent-protocol/frames";
 import type { Report } from "@aether/core/agent/events";
 import type { Epoch } from "@aether/core/kernel/view";
 
@@ -84,6 +84,8 @@ export interface AgentPorts {
   readonly telemetry: () => unknown;
   /** Answers to questions, by topic. */
   readonly topics: ReadonlyMap<string, (body: unknown, withinMs: number) => unknown>;
+  /** Things that all agents get alike. They are no part of the view. */
+  readonly onBroadcast?: (frame: Frame<"broadcast">) => void;
   /** Without it the node runs nothing. */
   readonly work?: Work;
   readonly log: Record<"info" | "warn", (event: string, fields: Record<string, string | number>) => void>;

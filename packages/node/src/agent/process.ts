@@ -133,6 +133,7 @@ export class AgentProcess {
         [cpuTopic, (body) => work.cpuOf(body as string[])],
         [bidTopic, (body, withinMs) => work.bid(body as Announcement, withinMs)],
       ]),
+      onBroadcast: (frame) => work.names.take(frame),
       onEnd: ended.resolve,
     };
     const agent: Agent = new Agent(ports, identity, view);
@@ -154,7 +155,7 @@ export class AgentProcess {
 
   /** `agent` is first called after the first orders. */
   #workOptions(node: string, key: string, boot: string, agent: () => Agent): NodeWorkOptions {
-    const { log, workloadHost, watchdog, upstreams } = this.#host;
+    const { log, workloadHost, watchdog, upstreams, dnsPort } = this.#host;
     return {
       node,
       key,
@@ -162,6 +163,7 @@ export class AgentProcess {
       log,
       watchdog,
       upstreams,
+      dnsPort,
       clock: this.#clock,
       folder: this.#folder,
       artifacts: new ArtifactCache(this.#folder.path, () => ({ key, ...agent().access })),

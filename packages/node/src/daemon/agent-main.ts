@@ -41,6 +41,8 @@ Environment:
                       agent's own. Aether's systemd units set it to nobody
   AETHER_DNS_UPSTREAM where workloads' other names are resolved: up to three of
                       IP[:PORT] with commas, or none; default: /etc/resolv.conf
+  AETHER_DNS_PORT     the port of the node's resolver; default: 53. With another,
+                      workloads keep the node's /etc/resolv.conf
   AETHER_WATCHDOG     the watchdog that is armed while singletons run: a device,
                       auto or off; default: off. Aether's systemd units set auto
 
@@ -90,8 +92,11 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv): Promise<Ex
       "AETHER_DNS_UPSTREAM names no resolvers",
       "use none, or up to three as 10.0.0.2,10.0.0.3:5353",
     );
+  const dnsPort = Number(given(env["AETHER_DNS_PORT"]) ?? 53);
+  if (!Number.isInteger(dnsPort) || dnsPort < 1 || dnsPort > 65_535)
+    throw new AgentFault("configuration", "AETHER_DNS_PORT is no port", "use a number from 1 to 65535, such as 10053");
   const agent = new AgentProcess(
-    { version, log, workloadHost, watchdog, upstreams, readLog: (from, limit) => tail.read(from, limit) },
+    { version, log, workloadHost, watchdog, upstreams, dnsPort, readLog: (from, limit) => tail.read(from, limit) },
     folder,
     addresses,
   );

@@ -128,7 +128,7 @@ describe("mixed versions", () => {
     await line.say({ t: "later" });
     await line.say({ t: "beat", n: 1, later: true });
     await pass(1_000);
-    expect(line.frames).toMatchObject([{ t: "view", level: agentLevel }, { t: "confirmed" }]);
+    expect(line.frames).toMatchObject([{ t: "view", level: agentLevel }, { t: "broadcast" }, { t: "confirmed" }]);
   });
 
   it("an agent that is too old is told so", async () => {
