@@ -87,8 +87,8 @@ class Translator {
     if (table[from] === undefined) return;
     const place = [...this.placeOf(path), from];
     if (table[to] === undefined) {
-      table[to] = convert(table[from]);
       this.#places.set([...path, to].join("."), place);
+      table[to] = convert(table[from]);
     } else this.#fault(place, `${to} is given as well`, "write only one of the two");
     delete table[from];
   }

@@ -1,0 +1,75 @@
+/** The tutorial, then the operator's guide and a release that does not start, typed on one real cluster. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, expect, it } from "vitest";
+import { Bindings, readPage } from "../testing/page.ts";
+import { PageShell } from "../testing/page-shell.ts";
+
+const page = readFileSync(join(import.meta.dirname, "../../../../docs/ship-a-service.md"), "utf8");
+const shell = new PageShell();
+
+async function typed(line: string, exitCode = 0): Promise<readonly string[]> {
+  const { code, printed } = await shell.run(line);
+  expect(code, `${line}\n${printed.join("\n")}\n`).toBe(exitCode);
+  return printed;
+}
+const says = async (line: string, exitCode = 0): Promise<string> => (await typed(line, exitCode)).join("\n");
+
+afterAll(async () => {
+  await shell.run("test -s traffic.txt || kill $(cat traffic.pid); aether cluster destroy --yes");
+  await shell.dispose();
+}, 120_000);
+
+it("docs/ship-a-service.md does in every line what it says", { timeout: 400_000 }, async () => {
+  const names = new Bindings(page);
+  for (const { text, exitCode, prints } of readPage(page)) {
+    const printed = await typed(text, exitCode);
+    expect(prints && names.firstMissing(prints, printed), `${text}\n${printed.join("\n")}\n`).toBeNull();
+  }
+});
+
+/** The jar is a script, so that the test needs no Java. */
+async function build(version: string, script = `require("node:http").createServer((_, answer) => answer.end("${version}")).listen(process.env.PORT)`) {
+  const blueprint = `id = "org.example:my-app:${version}"
+[[slices]]
+artifact = "org.example:my-service:${version}"
+command = ["node", "my-service-${version}.jar"]
+cpu = 0.25
+routes = [{ path = "/" }]
+restart.delay = "0s"
+[deployment]
+healthy_for = "0s"
+[[deployment.canary.stages]]
+traffic_percent = 5
+observation_minutes = 5
+`;
+  writeFileSync(join(shell.folder, "target", `my-service-${version}.jar`), script);
+  writeFileSync(join(shell.folder, "target", "blueprint.toml"), blueprint);
+  await typed(`aether artifact upload target/my-service-${version}.jar`);
+}
+
+it("the commands of the operator's guide work as printed there", { timeout: 400_000 }, async () => {
+  await typed("mkdir target");
+  await build("1.0.0");
+  const url = (await typed("aether deploy target/blueprint.toml")).at(-1) ?? "";
+  const served = async (side = ""): Promise<string> => (await fetch(url, { headers: { "x-aether-side": side } })).text();
+  await build("1.1.0");
+  await typed("aether deploy target/blueprint.toml --strategy canary");
+  expect(await says("aether deploy status")).toMatch(/is observing 5%/);
+  expect([await served("stable"), await served("candidate")]).toEqual(["1.0.0", "1.1.0"]);
+  expect(await says("aether deploy rollback")).toMatch(/was rolled back/);
+  expect(await served("candidate")).toBe("1.0.0");
+  await typed("aether deploy target/blueprint.toml --strategy canary");
+  await typed("aether deploy promote");
+  await typed("aether deploy complete");
+  expect(await served()).toBe("1.1.0");
+  await typed("aether rollback");
+  expect(await served()).toBe("1.0.0");
+  expect(await says("aether scale my-service --instances 5")).toBe("my-service is scaled to 5: 5 ready");
+  expect(JSON.parse(await says("aether service show my-service -o json"))).toMatchObject({ dnsName: "my-service.service.aether" });
+});
+
+it("a release that does not start is taken back, with its last words", { timeout: 200_000 }, async () => {
+  await build("1.2.0", 'console.error("no price list"); process.exit(3)');
+  expect(await says("aether deploy target/blueprint.toml --strategy canary", 1)).toMatch(/crashed twice: .*3\n {2}\| no price list/);
+});

@@ -1,0 +1,201 @@
+/** What operators do to services between and during deployments. */
+import { describe, expect, it } from "vitest";
+import { aliasOf } from "@aether/core/application/alias";
+import { serviceBackup } from "@aether/core/application/restore";
+import { services } from "@aether/core/application/state";
+import { planRestore } from "@aether/core/backup/plan";
+import { registry } from "@aether/core/registry";
+import { specOf } from "@aether/core/workload-spec/testing/specs";
+import { serviceText, servingSite, Site } from "./testing/site.ts";
+
+const scale = (total: number, id = "web") => ({ type: "ScaleService", id, total, floor: total, cause: "a test" });
+
+describe("deploying", () => {
+  it("releases nothing for an unchanged blueprint, a dry run, or a change of routes", async () => {
+    const site = await servingSite();
+    const entries = site.entries.length;
+    expect((await site.deploy(serviceText(1))).services).toMatchObject([{ action: "none" }]);
+    expect((await site.deploy(serviceText(2), "canary", { dryRun: true })).services).toMatchObject([{ action: "release", changes: ["environment"] }]);
+    expect(site.entries).toHaveLength(entries);
+    await site.deploy(serviceText(1).replace("web.example", "www.example"));
+    expect([site.routing()?.routes, site.running()]).toEqual([[{ host: "www.example.com", path: "/" }], "web-r1 ×4"]);
+  });
+
+  it("refuses another release in the middle, and with `replace` takes the first back before it starts", async () => {
+    const site = await servingSite();
+    await site.deploy(serviceText(2), "canary");
+    expect((await site.deploy(serviceText(2), "canary")).services).toMatchObject([{ action: "under-way" }]);
+    expect(site.refusal(site.command(serviceText(3)))).toBe("conflict: web.2 is still observing");
+    await site.deploy(serviceText(3), "canary", { replace: true });
+    expect([site.deployment("web.2").state, site.split()]).toEqual(["rolled-back", "web-r1 95% ×4, web-r3 5% ×1"]);
+  });
+
+  it("keeps a candidate serving while the stable side is down, and never goes back to it afterwards", async () => {
+    const site = await servingSite();
+    await site.deploy(serviceText(2), "canary");
+    site.report("web-r1", { phase: "failed" });
+    await site.order("RollBackDeployment", "web.2");
+    expect(site.split()).toBe("web-r1 0% ×0, web-r2 100% ×1");
+    await site.deploy(serviceText(3));
+    expect([site.deployment("web.2").state, site.running()]).toEqual(["failed", "web-r3 ×4"]);
+    await site.order("RevertService", "web");
+    expect(site.show("web-r4").spec.template.environment["RELEASE"]).toBe("1");
+  });
+
+  it("refuses a route or a name that another application has", async () => {
+    const site = await servingSite();
+    expect(site.refusal(site.command(`name = "blog"\n${serviceText(1)}`))).toMatch(/belongs to the application shop/);
+    expect(site.refusal(site.command(`name = "blog"\n${serviceText(1).replace('"web"', '"blog"')}`))).toMatch(/web has the route/);
+  });
+
+  it("keeps 20 deployments and the workloads of 5 earlier releases", async () => {
+    const site = await servingSite();
+    for (let release = 2; release <= 23; release++) {
+      site.refusal(site.command(serviceText(release, 'deployment.healthy_for = "0s"')));
+      await site.pass();
+    }
+    expect([site.world.count("deployment"), site.world.count("workload"), site.running()]).toEqual([20, 6, "web-r23 ×4"]);
+  });
+});
+
+describe("going back after completion", () => {
+  it("deploys the release before, or a named one, in one switch", async () => {
+    const site = await servingSite();
+    expect(site.refusal({ type: "RevertService", id: "web" })).toBe("not_found: web has no earlier release");
+    for (const release of [2, 3]) await site.deploy(serviceText(release));
+    for (const [fields, workload, release] of [[{}, "web-r4", "2"], [{ to: 1 }, "web-r5", "1"]] as const) {
+      await site.order("RevertService", "web", fields);
+      await site.pass(12_000);
+      expect([site.split(), site.show(workload).spec.template.environment["RELEASE"]]).toEqual([`${workload} 100% ×4`, release]);
+    }
+  });
+});
+
+describe("scaling", () => {
+  it("drains before it stops, and outlasts a release until the blueprint's number changes", async () => {
+    const site = await servingSite();
+    site.busy.add(site.routing()!.sides[0]!.instances[3]!.id);
+    site.refusal(scale(2));
+    await site.pass();
+    expect([site.split(), site.running()]).toEqual(["web-r1 100% ×2", "web-r1 ×4"]);
+    site.busy.clear();
+    await site.deploy(serviceText(2));
+    expect(site.running()).toBe("web-r2 ×2");
+    await site.deploy(serviceText(2).replace("instances = 4", "instances = 3"));
+    expect(site.running()).toBe("web-r2 ×3");
+  });
+
+  it("sizes both sides of a deployment by the total, and keeps to the floor and to min_available", async () => {
+    const site = await servingSite();
+    await site.deploy(serviceText(2, "min_available = 3\ndeployment.steps = [{ percent = 25 }]"), "canary");
+    site.refusal(scale(8));
+    await site.pass();
+    expect(site.split()).toBe("web-r1 75% ×8, web-r2 25% ×2");
+    expect(site.refusal({ type: "ScaleService", id: "web", total: 7, cause: "load" })).toMatch(/a floor of 8/);
+    expect(site.refusal(scale(2))).toMatch(/min_available = 3/);
+  });
+});
+
+describe("a service's workloads", () => {
+  it("refuse what the service would undo, and may be restarted", async () => {
+    const site = await servingSite();
+    const declare = (id: string, more = {}) => ({ type: "DeclareWorkload", id, spec: { ...specOf(), ...more } });
+    for (const command of [{ type: "StopWorkload", id: "web-r1" }, { type: "RemoveWorkload", id: "web-r1" }, declare("web-r1"), declare("web")])
+      expect(site.refusal(command)).toMatch(/belongs to the application shop/);
+    expect(site.refusal(declare("other", { service: "web" }))).toMatch(/^invalid/);
+    expect(site.refusal({ type: "RestartWorkload", id: "web-r1" })).toBe("accepted");
+  });
+
+  it("have its name in DNS, one at a time: the candidate from 100 % on, until a rollback", async () => {
+    const site = await servingSite();
+    const named = () => ["web-r1", "web-r2"].filter((workload) => aliasOf(site.world, workload) === "web").join();
+    await site.deploy(serviceText(2), "canary");
+    const seen = [named()];
+    await site.order("PromoteDeployment", "web.2", { full: true });
+    await site.pass(12_000);
+    seen.push(named());
+    await site.order("RollBackDeployment", "web.2");
+    expect([...seen, named()]).toEqual(["web-r1", "web-r2", "web-r1"]);
+  });
+
+  it("skip a name that somebody has taken", async () => {
+    const site = await servingSite();
+    await site.run("web-r2");
+    await site.deploy(serviceText(2));
+    expect(site.running()).toBe("web-r2 ×1, web-r3 ×4");
+  });
+
+  it("move only when the old instance is drained", async () => {
+    const site = await servingSite();
+    const { id } = site.routing()!.sides[0]!.instances[0]!;
+    site.busy.add(id);
+    await site.order("MovePlacement", id);
+    expect([site.split(), site.running()]).toEqual(["web-r1 100% ×4", "web-r1 ×5"]);
+    site.busy.clear();
+    await site.pass();
+    expect(site.running()).toBe("web-r1 ×4");
+  });
+
+  it("go with their service, also in the middle of a deployment", async () => {
+    const site = await servingSite();
+    await site.deploy(serviceText(2), "canary");
+    await site.order("RemoveService", "web");
+    expect([site.running(), ...["app-service", "deployment", "routing"].map((noun) => site.world.count(noun))]).toEqual(["", 0, 0, 0]);
+    await site.deploy(serviceText(1));
+    expect(site.split()).toBe("web-r3 100% ×4");
+  });
+});
+
+describe("a tenant's people", () => {
+  const [ann, bob] = [{ name: "ann@shop", role: "operator" }, { name: "bob@blog", role: "operator" }] as const;
+
+  it("deploy within their policy, and find nothing of others", async () => {
+    const site = new Site();
+    const policy = { kinds: ["process"], pools: ["default"], priorityMax: 50 };
+    site.must("SetTenant", "shop", { tenant: { quota: {}, vlan: null, policy } });
+    site.must("SetTenant", "blog", { tenant: { quota: {}, vlan: null } });
+    expect(site.refusal(site.command(serviceText(1)), bob)).toMatch(/may not use the kind process/);
+    expect(site.refusal(site.command(serviceText(1), { tenant: "shop" }), bob)).toMatch(/^forbidden/);
+    expect(site.refusal(site.command(serviceText(1)), ann)).toBe("accepted");
+    await site.pass(12_000);
+    expect([site.show("web-r1").tenant, site.routing()?.tenant]).toEqual(["shop", "shop"]);
+    for (const command of [scale(9), { type: "RemoveService", id: "web" }, { type: "RevertService", id: "web" }, { type: "RollBackDeployment", id: "web.1" }])
+      expect(site.refusal(command, bob)).toMatch(/^not_found: there is no (service|deployment)/);
+    expect(site.refusal(site.command(serviceText(2)), bob)).toBe("conflict: the name shop is taken");
+    expect(site.refusal({ type: "RemoveTenant", id: "shop" })).toMatch(/has applications/);
+  });
+});
+
+describe("a restore", () => {
+  const isOurs = (noun: string): boolean => noun === "workload" || noun === services.name;
+  const backupOf = ({ world }: Site) =>
+    registry.nouns.flatMap(({ name, backup }) =>
+      isOurs(name) ? Array.from(world.all(name), ({ id, row }) => ({ noun: name, id, wanted: structuredClone(backup?.wanted(row)) })) : [],
+    );
+  async function restore(site: Site, backup: ReturnType<typeof backupOf>): Promise<number> {
+    const { things } = planRestore(registry, site.world, backup, isOurs);
+    site.apply(things.flatMap(({ events }) => events));
+    for (const { row } of site.world.all(services)) expect(serviceBackup.row(serviceBackup.wanted(row), serviceBackup.observed?.(row))).toEqual(row);
+    await site.pass(12_000);
+    return things.length;
+  }
+
+  it("brings a running service back by a deployment, once", async () => {
+    const site = await servingSite();
+    const backup = backupOf(site);
+    await site.deploy(serviceText(2));
+    await site.deploy(serviceText(3), "canary");
+    await restore(site, backup);
+    expect([site.deployment("web.4").cause, site.running(), site.show("web-r4").spec.template.environment["RELEASE"]]).toEqual(["restore", "web-r4 ×4", "1"]);
+    expect(await restore(site, backup)).toBe(0);
+    await restore(site, []);
+    expect(site.running()).toBe("");
+  });
+
+  it("gives a new cluster the stable release and its routes, without the candidate", async () => {
+    const [site, fresh] = [await servingSite(), new Site()];
+    await site.deploy(serviceText(2), "canary");
+    await restore(fresh, backupOf(site));
+    expect([fresh.split(), fresh.running()]).toEqual(["web-r1 100% ×4", "web-r1 ×4"]);
+  });
+});
