@@ -29,7 +29,10 @@ it("docs/ship-a-service.md does in every line what it says", { timeout: 400_000 
 });
 
 /** The jar is a script, so that the test needs no Java. */
-async function build(version: string, script = `require("node:http").createServer((_, answer) => answer.end("${version}")).listen(process.env.PORT)`) {
+async function build(
+  version: string,
+  script = `require("node:http").createServer((_, answer) => answer.end("${version}")).listen(process.env.PORT)`,
+) {
   const blueprint = `id = "org.example:my-app:${version}"
 [[slices]]
 artifact = "org.example:my-service:${version}"
@@ -66,10 +69,14 @@ it("the commands of the operator's guide work as printed there", { timeout: 400_
   await typed("aether rollback");
   expect(await served()).toBe("1.0.0");
   expect(await says("aether scale my-service --instances 5")).toBe("my-service is scaled to 5: 5 ready");
-  expect(JSON.parse(await says("aether service show my-service -o json"))).toMatchObject({ dnsName: "my-service.service.aether" });
+  expect(JSON.parse(await says("aether service show my-service -o json"))).toMatchObject({
+    dnsName: "my-service.service.aether",
+  });
 });
 
 it("a release that does not start is taken back, with its last words", { timeout: 200_000 }, async () => {
   await build("1.2.0", 'console.error("no price list"); process.exit(3)');
-  expect(await says("aether deploy target/blueprint.toml --strategy canary", 1)).toMatch(/crashed twice: .*3\n {2}\| no price list/);
+  expect(await says("aether deploy target/blueprint.toml --strategy canary", 1)).toMatch(
+    /crashed twice: .*3\n {2}\| no price list/,
+  );
 });

@@ -14,7 +14,8 @@ export function aliasOf(world: World, workload: string): string | undefined {
   const service = name === undefined ? undefined : world.get(services, name);
   if (service === undefined) return undefined;
   const row = activeOf(world, service.id)?.row;
-  const leads = row !== undefined && row.state !== "rolling-back" && (row.split ?? 0) >= (row.rollout.shrinks ? whole / 2 : whole);
+  const leads =
+    row !== undefined && row.state !== "rolling-back" && (row.split ?? 0) >= (row.rollout.shrinks ? whole / 2 : whole);
   const release = leads ? row.release : service.row.stable;
   return release !== null && workloadName(service.id, release) === workload ? service.id : undefined;
 }

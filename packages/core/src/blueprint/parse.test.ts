@@ -25,7 +25,11 @@ function errorsOf(text: string, choices?: Choices): readonly string[] {
   return "errors" in parsed ? parsed.errors.map(({ line, message, expected }) => `${line}: ${message}; ${expected}`) : [];
 }
 const stepsOf = (text: string, strategy: Choices["strategy"]) =>
-  read(text, { strategy }).services[0]?.settings.rollout.steps.map(({ size, split, observeMs }) => [size / 100, split / 100, observeMs]);
+  read(text, { strategy }).services[0]?.settings.rollout.steps.map(({ size, split, observeMs }) => [
+    size / 100,
+    split / 100,
+    observeMs,
+  ]);
 
 const original = `id = "org.example:my-app:1.0.0"
 [[slices]]
@@ -70,9 +74,13 @@ describe("a blueprint", () => {
 [stages.production]\nenvironment.B = "\${env:TAG}"\n[stages.production.services.web]\ninstances = 5`;
     const environment = { A: "web", B: "all", KEY: "${secrets:shop/key}" };
     expect(read(text).services).toMatchObject([{ settings: { instances: 1 }, workload: { file: { environment } } }]);
-    expect(read(text, { stage: "production" }).services).toMatchObject([{ settings: { instances: 5 }, workload: { file: { environment: { ...environment, B: "7" } } } }]);
+    expect(read(text, { stage: "production" }).services).toMatchObject([
+      { settings: { instances: 5 }, workload: { file: { environment: { ...environment, B: "7" } } } },
+    ]);
     expect(errorsOf(text, { stage: "prod" })).toEqual(["10: the blueprint has no stage prod; it has production"]);
-    expect(errorsOf(text.replace("= 5", "= -5"), { stage: "production" })).toEqual([expect.stringMatching(/^13: instances must be/)]);
+    expect(errorsOf(text.replace("= 5", "= -5"), { stage: "production" })).toEqual([
+      expect.stringMatching(/^13: instances must be/),
+    ]);
   });
 
   it("may have the original's form", () => {
@@ -84,11 +92,23 @@ describe("a blueprint", () => {
           name: "my-service",
           workload: { sources: [{ from: "artifact", text: "my-service:1.0.0" }] },
           content: { version: "1.0.0", drain: { requestsMs: 300_000 } },
-          settings: { instances: 3, minAvailable: 2, rollout: { steps: [{ split: 100, observeMs: 300_000 }, { split: 10_000 }], holdMs: 0, maxErrorRate: 200, maxLatencyMs: 500 } },
+          settings: {
+            instances: 3,
+            minAvailable: 2,
+            rollout: {
+              steps: [{ split: 100, observeMs: 300_000 }, { split: 10_000 }],
+              holdMs: 0,
+              maxErrorRate: 200,
+              maxLatencyMs: 500,
+            },
+          },
         },
       ],
     });
-    const wrong = original.replace("minAvailable = 2", "minAvailable = 4").replace('"canary"', '"canery"').replace("percent = 1\n", "percent = 0\n");
+    const wrong = original
+      .replace("minAvailable = 2", "minAvailable = 4")
+      .replace('"canary"', '"canery"')
+      .replace("percent = 1\n", "percent = 0\n");
     expect(errorsOf(wrong).map((line) => line.split(":")[0])).toEqual(["5", "7", "13"]);
   });
 
@@ -123,14 +143,43 @@ deployment.strategy = "rolling"`;
       '14: web is a singleton, so two releases cannot run side by side; give it [services.deployment] with strategy = "immediate"',
       "15: the service web is there twice; change or remove one",
     ]);
-    expect(errorsOf('id = "a:b:1"\n[slices.order]\nartifact = "a:b:1"')).toEqual([expect.stringMatching(/^2: .* must be a list of tables/)]);
+    expect(errorsOf('id = "a:b:1"\n[slices.order]\nartifact = "a:b:1"')).toEqual([
+      expect.stringMatching(/^2: .* must be a list of tables/),
+    ]);
     expect(errorsOf(`name = "shop"\n${"[[services]]\n".repeat(1_000)}`)).toEqual([expect.stringMatching(/at most 32/)]);
   });
 
   it("never throws on a mangled file, and what it accepts the leader can parse", () => {
     const seeds = [original, readFileSync(join(root, "fixtures/applications/shop/blueprint.toml"), "utf8")];
-    const values = ["0", "-1", "100", "0.004", "1e9", "nan", '""', '"*"', '"0s"', '"a=b"', '"\\u0000"', "[]", "[1]", "[{}]", "{}", "true", "1979-05-27"];
-    const keys = [...Object.keys({ ...deploymentKeys, ...serviceKeys, ...routeKeys }), "steps", "stages", "routes", "ports", "environment", "constructor", "canary"];
+    const values = [
+      "0",
+      "-1",
+      "100",
+      "0.004",
+      "1e9",
+      "nan",
+      '""',
+      '"*"',
+      '"0s"',
+      '"a=b"',
+      '"\\u0000"',
+      "[]",
+      "[1]",
+      "[{}]",
+      "{}",
+      "true",
+      "1979-05-27",
+    ];
+    const keys = [
+      ...Object.keys({ ...deploymentKeys, ...serviceKeys, ...routeKeys }),
+      "steps",
+      "stages",
+      "routes",
+      "ports",
+      "environment",
+      "constructor",
+      "canary",
+    ];
     let seed = 1;
     const pick = <T>(all: readonly T[]): T => all[(seed = (seed * 48_271) % 2_147_483_647) % all.length]!;
     let accepted = 0;
@@ -141,7 +190,9 @@ deployment.strategy = "rolling"`;
       const parsed = parseBlueprint(lines.join("\n"), around, { strategy: pick(["ab", "canary", "rolling"] as const) });
       for (const service of "ok" in parsed ? parsed.ok.services : []) {
         accepted++;
-        expect(Schema.is(DeclaredService)(declaredService(service, toSpec(service.workload.file, {}))), lines.join("\n")).toBe(true);
+        expect(Schema.is(DeclaredService)(declaredService(service, toSpec(service.workload.file, {}))), lines.join("\n")).toBe(
+          true,
+        );
         expect(stepsFault(service.settings.rollout.steps)).toBeUndefined();
       }
     }
@@ -162,13 +213,21 @@ describe("docs/blueprint-toml.md", () => {
   it("has valid examples, and true defaults", () => {
     for (const [, example = ""] of readFileSync(path, "utf8").matchAll(/```toml\n(.*?)```/gs))
       expect(errorsOf(example, example.includes("[stages.") ? { stage: "production" } : {})).toEqual([]);
-    const tables: Readonly<Record<string, Keys>> = { "": serviceKeys, "[[services.routes]]": routeKeys, "[deployment]": deploymentKeys, "[[deployment.steps]]\npercent = 5": stepKeys };
+    const tables: Readonly<Record<string, Keys>> = {
+      "": serviceKeys,
+      "[[services.routes]]": routeKeys,
+      "[deployment]": deploymentKeys,
+      "[[deployment.steps]]\npercent = 5": stepKeys,
+    };
     for (const [header, keys] of Object.entries(tables))
       for (const [name, { example, otherwise }] of Object.entries(keys).filter(([, key]) => key.otherwise !== null)) {
         expect(errorsOf(`${small}${header}\n${name} = ${example}`).join()).not.toMatch(/must be|TOML|not known/);
         const [, literal] = /^`(.+?)`/.exec(otherwise ?? "") ?? [];
-        const choices = { strategy: ({ batch: "rolling", observe: header === "[deployment]" ? "rolling" : "canary" } as const)[name] };
-        if (literal !== undefined) expect(read(`${small}${header}\n${name} = ${literal}`, choices)).toEqual(read(`${small}${header}`, choices));
+        const choices = {
+          strategy: ({ batch: "rolling", observe: header === "[deployment]" ? "rolling" : "canary" } as const)[name],
+        };
+        if (literal !== undefined)
+          expect(read(`${small}${header}\n${name} = ${literal}`, choices)).toEqual(read(`${small}${header}`, choices));
       }
   });
 });

@@ -4,7 +4,11 @@ import { addTraffic, latencyBucket, noTraffic, type Traffic } from "../routing/t
 import { judge, poissonTail } from "./judge.ts";
 
 const limits = { minRequests: 50, maxErrorRate: 100, maxLatencyMs: null };
-const stages = [[0.05, 300], [0.25, 600], [0.5, 600]] as const;
+const stages = [
+  [0.05, 300],
+  [0.25, 600],
+  [0.5, 600],
+] as const;
 const [usual, runs] = [0.003, 200];
 
 /** Just under 5 % of a sound side's answers are slow, so that its 95th percentile is the bucket of the others. */
@@ -28,7 +32,8 @@ function rollouts(perS: number, candidate: Behaviour, stable = sound) {
     for (let at = 0; at <= tries; at += Math.ceil(Math.log(random()) / Math.log(1 - chance))) count++;
     return count;
   };
-  const draw = (requests: number, { errors, slow }: Behaviour) => trafficOf(requests, binomial(requests, errors), binomial(requests, slow));
+  const draw = (requests: number, { errors, slow }: Behaviour) =>
+    trafficOf(requests, binomial(requests, errors), binomial(requests, slow));
 
   function rollout(): { readonly end: string; readonly seconds: number } {
     let seconds = 0;
@@ -42,7 +47,8 @@ function rollouts(perS: number, candidate: Behaviour, stable = sound) {
         if (verdict === "broken" || (verdict === "worse" && before === "worse")) return { end: "back", seconds };
         before = verdict;
         if (inStage >= length && verdict === "fine") break;
-        if (inStage >= (verdict === "stable-unhealthy" ? length : 3 * length) && verdict !== "worse") return { end: "waits", seconds };
+        if (inStage >= (verdict === "stable-unhealthy" ? length : 3 * length) && verdict !== "worse")
+          return { end: "waits", seconds };
       }
     }
     return { end: "passes", seconds };
@@ -50,7 +56,10 @@ function rollouts(perS: number, candidate: Behaviour, stable = sound) {
 
   const all = Array.from({ length: runs }, rollout);
   const percent = (end: string): number => (100 * all.filter((one) => one.end === end).length) / runs;
-  const times = all.filter(({ end }) => end === "back").map(({ seconds }) => seconds).toSorted((a, b) => a - b);
+  const times = all
+    .filter(({ end }) => end === "back")
+    .map(({ seconds }) => seconds)
+    .toSorted((a, b) => a - b);
   return { back: percent("back"), waits: percent("waits"), medianS: times[times.length >> 1] ?? Infinity };
 }
 
@@ -62,7 +71,11 @@ describe("the rule", () => {
     else expect(waits).toBe(0);
   });
 
-  it.each([[5, 93], [20, 100], [100, 100]])("finds 2 percent of errors at %i requests a second in %i of 100 releases", (perS, least) => {
+  it.each([
+    [5, 93],
+    [20, 100],
+    [100, 100],
+  ])("finds 2 percent of errors at %i requests a second in %i of 100 releases", (perS, least) => {
     expect(rollouts(perS, { ...sound, errors: 0.02 }).back).toBeGreaterThanOrEqual(least);
   });
 
@@ -89,13 +102,18 @@ describe("the rule", () => {
   });
 
   it("uses the blueprint's limits where the stable side has no traffic", () => {
-    const verdict = (errors: number, slow: number) => judge(noTraffic, trafficOf(1_000, errors, slow), { ...limits, maxLatencyMs: 100 }).verdict;
+    const verdict = (errors: number, slow: number) =>
+      judge(noTraffic, trafficOf(1_000, errors, slow), { ...limits, maxLatencyMs: 100 }).verdict;
     expect([verdict(12, 100), verdict(30, 0), verdict(0, 200), verdict(250, 0)]).toEqual(["fine", "worse", "worse", "broken"]);
   });
 });
 
 it("sums the Poisson tail as the textbook's series does, and stays finite for large counts", () => {
-  for (const [count, mean] of [[5, 1], [12, 3.5], [40, 25]] as const) {
+  for (const [count, mean] of [
+    [5, 1],
+    [12, 3.5],
+    [40, 25],
+  ] as const) {
     let [below, term] = [0, Math.exp(-mean)];
     for (let k = 0; k < count; term *= mean / ++k) below += term;
     expect(poissonTail(count, mean) / (1 - below)).toBeCloseTo(1, 5);

@@ -8,13 +8,22 @@ import { deploymentTransitions, states, triggers } from "./transitions.ts";
 
 it("a row takes exactly the transitions of the table", () => {
   const context = { at: 1, index: 1, actor: { name: "ops", role: "operator" } } as const;
-  const requested = DeploymentRequested.of("web.2", { cause: "deploy", release: releaseOf(2), rollout: rolloutOf(), together: [] });
+  const requested = DeploymentRequested.of("web.2", {
+    cause: "deploy",
+    release: releaseOf(2),
+    rollout: rolloutOf(),
+    together: [],
+  });
   const row = evolveDeployment(undefined, requested, context)!;
   for (const from of states)
     for (const trigger of triggers) {
       const taken = states.filter((state) => {
         try {
-          return evolveDeployment({ ...row, state: from }, DeploymentAdvanced.of("web.2", { trigger, state, step: 0, reason: "" }), context);
+          return evolveDeployment(
+            { ...row, state: from },
+            DeploymentAdvanced.of("web.2", { trigger, state, step: 0, reason: "" }),
+            context,
+          );
         } catch {
           return false;
         }

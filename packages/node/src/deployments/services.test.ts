@@ -15,7 +15,9 @@ describe("deploying", () => {
     const site = await servingSite();
     const entries = site.entries.length;
     expect((await site.deploy(serviceText(1))).services).toMatchObject([{ action: "none" }]);
-    expect((await site.deploy(serviceText(2), "canary", { dryRun: true })).services).toMatchObject([{ action: "release", changes: ["environment"] }]);
+    expect((await site.deploy(serviceText(2), "canary", { dryRun: true })).services).toMatchObject([
+      { action: "release", changes: ["environment"] },
+    ]);
     expect(site.entries).toHaveLength(entries);
     await site.deploy(serviceText(1).replace("web.example", "www.example"));
     expect([site.routing()?.routes, site.running()]).toEqual([[{ host: "www.example.com", path: "/" }], "web-r1 ×4"]);
@@ -45,7 +47,9 @@ describe("deploying", () => {
   it("refuses a route or a name that another application has", async () => {
     const site = await servingSite();
     expect(site.refusal(site.command(`name = "blog"\n${serviceText(1)}`))).toMatch(/belongs to the application shop/);
-    expect(site.refusal(site.command(`name = "blog"\n${serviceText(1).replace('"web"', '"blog"')}`))).toMatch(/web has the route/);
+    expect(site.refusal(site.command(`name = "blog"\n${serviceText(1).replace('"web"', '"blog"')}`))).toMatch(
+      /web has the route/,
+    );
   });
 
   it("keeps 20 deployments and the workloads of 5 earlier releases", async () => {
@@ -63,7 +67,10 @@ describe("going back after completion", () => {
     const site = await servingSite();
     expect(site.refusal({ type: "RevertService", id: "web" })).toBe("not_found: web has no earlier release");
     for (const release of [2, 3]) await site.deploy(serviceText(release));
-    for (const [fields, workload, release] of [[{}, "web-r4", "2"], [{ to: 1 }, "web-r5", "1"]] as const) {
+    for (const [fields, workload, release] of [
+      [{}, "web-r4", "2"],
+      [{ to: 1 }, "web-r5", "1"],
+    ] as const) {
       await site.order("RevertService", "web", fields);
       await site.pass(12_000);
       expect([site.split(), site.show(workload).spec.template.environment["RELEASE"]]).toEqual([`${workload} 100% ×4`, release]);
@@ -100,7 +107,12 @@ describe("a service's workloads", () => {
   it("refuse what the service would undo, and may be restarted", async () => {
     const site = await servingSite();
     const declare = (id: string, more = {}) => ({ type: "DeclareWorkload", id, spec: { ...specOf(), ...more } });
-    for (const command of [{ type: "StopWorkload", id: "web-r1" }, { type: "RemoveWorkload", id: "web-r1" }, declare("web-r1"), declare("web")])
+    for (const command of [
+      { type: "StopWorkload", id: "web-r1" },
+      { type: "RemoveWorkload", id: "web-r1" },
+      declare("web-r1"),
+      declare("web"),
+    ])
       expect(site.refusal(command)).toMatch(/belongs to the application shop/);
     expect(site.refusal(declare("other", { service: "web" }))).toMatch(/^invalid/);
     expect(site.refusal({ type: "RestartWorkload", id: "web-r1" })).toBe("accepted");
@@ -140,14 +152,22 @@ describe("a service's workloads", () => {
     const site = await servingSite();
     await site.deploy(serviceText(2), "canary");
     await site.order("RemoveService", "web");
-    expect([site.running(), ...["app-service", "deployment", "routing"].map((noun) => site.world.count(noun))]).toEqual(["", 0, 0, 0]);
+    expect([site.running(), ...["app-service", "deployment", "routing"].map((noun) => site.world.count(noun))]).toEqual([
+      "",
+      0,
+      0,
+      0,
+    ]);
     await site.deploy(serviceText(1));
     expect(site.split()).toBe("web-r3 100% ×4");
   });
 });
 
 describe("a tenant's people", () => {
-  const [ann, bob] = [{ name: "ann@shop", role: "operator" }, { name: "bob@blog", role: "operator" }] as const;
+  const [ann, bob] = [
+    { name: "ann@shop", role: "operator" },
+    { name: "bob@blog", role: "operator" },
+  ] as const;
 
   it("deploy within their policy, and find nothing of others", async () => {
     const site = new Site();
@@ -159,7 +179,12 @@ describe("a tenant's people", () => {
     expect(site.refusal(site.command(serviceText(1)), ann)).toBe("accepted");
     await site.pass(12_000);
     expect([site.show("web-r1").tenant, site.routing()?.tenant]).toEqual(["shop", "shop"]);
-    for (const command of [scale(9), { type: "RemoveService", id: "web" }, { type: "RevertService", id: "web" }, { type: "RollBackDeployment", id: "web.1" }])
+    for (const command of [
+      scale(9),
+      { type: "RemoveService", id: "web" },
+      { type: "RevertService", id: "web" },
+      { type: "RollBackDeployment", id: "web.1" },
+    ])
       expect(site.refusal(command, bob)).toMatch(/^not_found: there is no (service|deployment)/);
     expect(site.refusal(site.command(serviceText(2)), bob)).toBe("conflict: the name shop is taken");
     expect(site.refusal({ type: "RemoveTenant", id: "shop" })).toMatch(/has applications/);
@@ -170,12 +195,15 @@ describe("a restore", () => {
   const isOurs = (noun: string): boolean => noun === "workload" || noun === services.name;
   const backupOf = ({ world }: Site) =>
     registry.nouns.flatMap(({ name, backup }) =>
-      isOurs(name) ? Array.from(world.all(name), ({ id, row }) => ({ noun: name, id, wanted: structuredClone(backup?.wanted(row)) })) : [],
+      isOurs(name)
+        ? Array.from(world.all(name), ({ id, row }) => ({ noun: name, id, wanted: structuredClone(backup?.wanted(row)) }))
+        : [],
     );
   async function restore(site: Site, backup: ReturnType<typeof backupOf>): Promise<number> {
     const { things } = planRestore(registry, site.world, backup, isOurs);
     site.apply(things.flatMap(({ events }) => events));
-    for (const { row } of site.world.all(services)) expect(serviceBackup.row(serviceBackup.wanted(row), serviceBackup.observed?.(row))).toEqual(row);
+    for (const { row } of site.world.all(services))
+      expect(serviceBackup.row(serviceBackup.wanted(row), serviceBackup.observed?.(row))).toEqual(row);
     await site.pass(12_000);
     return things.length;
   }
@@ -186,7 +214,11 @@ describe("a restore", () => {
     await site.deploy(serviceText(2));
     await site.deploy(serviceText(3), "canary");
     await restore(site, backup);
-    expect([site.deployment("web.4").cause, site.running(), site.show("web-r4").spec.template.environment["RELEASE"]]).toEqual(["restore", "web-r4 ×4", "1"]);
+    expect([site.deployment("web.4").cause, site.running(), site.show("web-r4").spec.template.environment["RELEASE"]]).toEqual([
+      "restore",
+      "web-r4 ×4",
+      "1",
+    ]);
     expect(await restore(site, backup)).toBe(0);
     await restore(site, []);
     expect(site.running()).toBe("");

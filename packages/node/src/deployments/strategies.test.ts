@@ -21,7 +21,11 @@ describe("strategies", () => {
     const site = await servingSite();
     site.busy.add(site.routing()!.sides[0]!.instances[0]!.id);
     await site.deploy(serviceText(2));
-    expect([site.split(), site.running(), site.deployment("web.2").state]).toEqual(["web-r2 100% ×4", "web-r1 ×4, web-r2 ×4", "draining"]);
+    expect([site.split(), site.running(), site.deployment("web.2").state]).toEqual([
+      "web-r2 100% ×4",
+      "web-r1 ×4, web-r2 ×4",
+      "draining",
+    ]);
     site.busy.clear();
     await site.pass();
     expect([site.running(), site.deployment("web.2").state]).toEqual(["web-r2 ×4", "completed"]);
@@ -49,7 +53,11 @@ describe("strategies", () => {
     await site.pass(45_000);
     expect([site.split(), site.running()]).toEqual(["web-r1 50% ×2, web-r2 50% ×2", "web-r1 ×2, web-r2 ×2"]);
     await site.order("RollBackDeployment", "web.2");
-    expect([site.split(), site.running(), site.deployment("web.2").state]).toEqual(["web-r1 100% ×4", "web-r1 ×4", "rolled-back"]);
+    expect([site.split(), site.running(), site.deployment("web.2").state]).toEqual([
+      "web-r1 100% ×4",
+      "web-r1 ×4",
+      "rolled-back",
+    ]);
   });
 
   it("blue-green waits at its gate, reachable by the header alone, then switches in one revision", async () => {
@@ -77,7 +85,10 @@ describe("strategies", () => {
     const site = await servingSite();
     await site.deploy(serviceText(2, 'deployment = { cookie = "beta=yes", percent = 10 }', "slow"), "ab");
     await site.pass(5 * minute);
-    expect(site.routing()).toMatchObject({ sticky: "web.2", rules: [{}, {}, { by: "cookie", name: "beta", value: "yes", side: "web-r2" }] });
+    expect(site.routing()).toMatchObject({
+      sticky: "web.2",
+      rules: [{}, {}, { by: "cookie", name: "beta", value: "yes", side: "web-r2" }],
+    });
     expect(site.refusal({ type: "PromoteDeployment", id: "web.2" })).toMatch(/is worse/);
     await site.order("PromoteDeployment", "web.2", { force: true });
     await site.pass(12_000);
@@ -141,7 +152,8 @@ describe("a bad release is taken back", () => {
   });
 
   it("together with the services that were released with it, which keep their way back until then", async () => {
-    const both = (release: number, fault: string): string => serviceText(release, `${short}strategy = "canary"`, fault) + serviceText(release, "", "0", "api");
+    const both = (release: number, fault: string): string =>
+      serviceText(release, `${short}strategy = "canary"`, fault) + serviceText(release, "", "0", "api");
     const site = await servingSite(both(1, "0"));
     await site.deploy(both(2, "0.05"));
     expect(site.split("api")).toBe("api-r1 0% ×4, api-r2 100% ×4");
@@ -177,7 +189,10 @@ describe("a deployment waits", () => {
     site.isLate = true;
     await site.deploy(serviceText(2));
     await site.pass(minute);
-    expect([site.deployment("web.2").reason, site.running()]).toEqual([expect.stringMatching(/not confirmed the split: edge/), "web-r1 ×4, web-r2 ×4"]);
+    expect([site.deployment("web.2").reason, site.running()]).toEqual([
+      expect.stringMatching(/not confirmed the split: edge/),
+      "web-r1 ×4, web-r2 ×4",
+    ]);
     site.isLate = false;
     await site.pass();
     expect(site.running()).toBe("web-r2 ×4");

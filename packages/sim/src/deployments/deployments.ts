@@ -34,7 +34,13 @@ export class Deployments {
     const proxy = this.#proxies.find((each) => each.box === box) ?? new Proxy(this.#scene, box);
     if (!this.#proxies.includes(proxy)) this.#proxies.push(proxy);
     const address = () => Promise.resolve("192.0.2.1");
-    const entrance = new Entrance({ ...host, node: box.name, proxy: proxy.portFor(host), address, readSecret: () => Promise.resolve("") });
+    const entrance = new Entrance({
+      ...host,
+      node: box.name,
+      proxy: proxy.portFor(host),
+      address,
+      readSecret: () => Promise.resolve(""),
+    });
     return {
       work: {
         obey: (orders) => [entrance, work].forEach((each) => each.obey(orders)),
@@ -54,7 +60,10 @@ export class Deployments {
       onEntry(events, index);
       for (const event of events.filter(({ type }) => /^(Deployment|Routing|Service)/.test(type))) {
         this.#scene.count(event.type);
-        cluster.world.tell("log", `${index} ${event.type} ${event.id} ${JSON.stringify(event["trigger"] ?? event["revision"] ?? event["state"] ?? "")}`);
+        cluster.world.tell(
+          "log",
+          `${index} ${event.type} ${event.id} ${JSON.stringify(event["trigger"] ?? event["revision"] ?? event["state"] ?? "")}`,
+        );
         if (event.type === "DeploymentAdvanced") this.#strikeLeader();
       }
       cluster.observe(() => rules.committed(events as readonly ReleaseEvent[]));
@@ -67,14 +76,17 @@ export class Deployments {
     const { cluster, rows } = this.#scene;
     await must("every deployment ends, and one release serves", () => {
       for (const { id, row } of rows.all(agents))
-        if (!row.left && !this.#workloads.machines.some(({ box }) => !box.retired && box.key === row.key)) cluster.order(giveUp(id));
+        if (!row.left && !this.#workloads.machines.some(({ box }) => !box.retired && box.key === row.key))
+          cluster.order(giveUp(id));
       const open = serviceNames.flatMap((name) => deploymentsOf(rows, name, "open"));
       for (const { id, row } of open) {
         if (row.waiting?.for === "paused") cluster.order(ResumeDeployment.of(id, {}));
         else if (row.waiting?.for === "little-traffic") cluster.order(RollBackDeployment.of(id, {}));
         else if (row.waiting !== null || row.rollout.strategy === "ab") cluster.order(PromoteDeployment.of(id, { force: true }));
       }
-      return open.length > 0 ? open.map(({ id, row }) => `${id} is ${row.state}`) : serviceNames.flatMap((name) => this.#gaps(name));
+      return open.length > 0
+        ? open.map(({ id, row }) => `${id} is ${row.state}`)
+        : serviceNames.flatMap((name) => this.#gaps(name));
     });
     await must("a removed service leaves nothing", () => {
       for (const { id } of rows.all(services)) cluster.order(RemoveService.of(id, {}));
@@ -87,11 +99,15 @@ export class Deployments {
     const { stable = null, total = 0 } = rows.get(services, name)?.row ?? {};
     const live = placed(rows, { ended: null }).filter(({ workload }) => workload.startsWith(`${name}-r`));
     const hasNodes = this.#workloads.machines.some(({ box }) => !box.retired && takesWork(rows, box.name));
-    const isRight = live.every(({ workload }) => workload === `${name}-r${stable?.number}`) && (live.length === (stable === null ? 0 : total) || !hasNodes);
+    const isRight =
+      live.every(({ workload }) => workload === `${name}-r${stable?.number}`) &&
+      (live.length === (stable === null ? 0 : total) || !hasNodes);
     if (!isRight) return [`${name} runs ${idsOf(live)}`];
     const ids = idsOf(live.toSorted((a, b) => (a.id < b.id ? -1 : 1)));
     return this.#proxies
-      .filter(({ serves, routings: own }) => serves && idsOf(own[name]?.sides.flatMap(({ instances }) => instances) ?? []) !== ids)
+      .filter(
+        ({ serves, routings: own }) => serves && idsOf(own[name]?.sides.flatMap(({ instances }) => instances) ?? []) !== ids,
+      )
       .map(({ box }) => `${box.label} does not route to ${ids}`);
   }
 

@@ -9,7 +9,8 @@ import type { Stream } from "../world/stream.ts";
 
 const requestsPerMs = 0.1;
 
-const instancesOf = (routing: Routing | undefined): readonly string[] => routing?.sides.flatMap(({ instances }) => instances.map(({ id }) => id)) ?? [];
+const instancesOf = (routing: Routing | undefined): readonly string[] =>
+  routing?.sides.flatMap(({ instances }) => instances.map(({ id }) => id)) ?? [];
 
 /** It outlives its agent's process, but not the boot, nor the time that it was last given. */
 export class Proxy {
@@ -71,14 +72,22 @@ export class Proxy {
   }
 
   #draining(): readonly Draining[] {
-    return this.serves ? this.#open.filter(({ endsAt }) => this.box.now() < endsAt).map(({ endsAt: _endsAt, ...open }) => open) : [];
+    return this.serves
+      ? this.#open.filter(({ endsAt }) => this.box.now() < endsAt).map(({ endsAt: _endsAt, ...open }) => open)
+      : [];
   }
 
   #take(routings: ProxyTable["routings"]): void {
     this.#count();
     for (const [routing, before] of Object.entries(this.#routings))
       for (const instance of instancesOf(before).filter((id) => !instancesOf(routings[routing]).includes(id)))
-        this.#open.push({ routing, instance, requests: 1, connections: 0, endsAt: this.box.now() + this.#draw.pick([0, 300, 2_000, Infinity]) });
+        this.#open.push({
+          routing,
+          instance,
+          requests: 1,
+          connections: 0,
+          endsAt: this.box.now() + this.#draw.pick([0, 300, 2_000, Infinity]),
+        });
     this.#routings = routings;
   }
 

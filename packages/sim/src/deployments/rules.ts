@@ -26,7 +26,8 @@ export class DeploymentRules {
   committed(events: readonly ReleaseEvent[]): void {
     for (const event of events) {
       if (event.type === "PlacementStopOrdered") this.#ordered(event.id, event.reason);
-      if (event.type === "RoutingSet") this.#routed(event.routing.sides.flatMap(({ instances }) => instances.map(({ id }) => id)));
+      if (event.type === "RoutingSet")
+        this.#routed(event.routing.sides.flatMap(({ instances }) => instances.map(({ id }) => id)));
       if (event.type === "DeploymentAdvanced") this.#advanced(event);
     }
     for (const { box, inUse } of this.#proxies) {
@@ -40,7 +41,12 @@ export class DeploymentRules {
     const { rows } = this.#scene;
     const { node = "", incarnation = 0 } = rows.get(placements, id)?.row ?? {};
     const agent = rows.get(agents, node)?.row;
-    const isAway = agent?.incarnation !== incarnation || agent.contact === "lost" || agent.left || agent.revoked || hasProof(rows, node, incarnation);
+    const isAway =
+      agent?.incarnation !== incarnation ||
+      agent.contact === "lost" ||
+      agent.left ||
+      agent.revoked ||
+      hasProof(rows, node, incarnation);
     if (reason === "unwanted" || (reason === "replaced" && !isAway)) this.#stopped.add(id);
   }
 
@@ -67,6 +73,10 @@ export class DeploymentRules {
     if (trigger !== "routing-confirmed") return;
     const stored = JSON.stringify(rows.get(routings, service)?.row.routing.sides);
     for (const { box, serves, routings: own } of this.#proxies)
-      hold(!serves || JSON.stringify(own[service]?.sides) === stored, "a confirmed split is in every proxy", () => `${box.label} is behind ${id}`);
+      hold(
+        !serves || JSON.stringify(own[service]?.sides) === stored,
+        "a confirmed split is in every proxy",
+        () => `${box.label} is behind ${id}`,
+      );
   }
 }

@@ -87,13 +87,20 @@ export class Site extends Market {
 
   /** "workload weight instances" of each side, at the entrance. */
   split(service = "web"): string | undefined {
-    return this.routing(service)?.sides.map(({ name, weight, instances }) => `${name} ${weight / 100}% ×${instances.length}`).join(", ");
+    return this.routing(service)
+      ?.sides.map(({ name, weight, instances }) => `${name} ${weight / 100}% ×${instances.length}`)
+      .join(", ");
   }
 
   /** "workload count" of all that have not ended. */
   running(): string {
     const live = [...this.world.all(placements)].filter(({ row }) => row.ended === null);
-    return Array.from(Map.groupBy(live, ({ row }) => row.workload), ([name, all]) => `${name} ×${all.length}`).toSorted().join(", ");
+    return Array.from(
+      Map.groupBy(live, ({ row }) => row.workload),
+      ([name, all]) => `${name} ×${all.length}`,
+    )
+      .toSorted()
+      .join(", ");
   }
 
   /** Lays this over the receipts of the workload's instances, until the next `pass`. */
@@ -110,7 +117,9 @@ export class Site extends Market {
   }
 
   #checkRouted(): void {
-    const listed = [...this.#tables.values()].flatMap(({ sides }) => sides.flatMap(({ instances }) => instances.map(({ id }) => id)));
+    const listed = [...this.#tables.values()].flatMap(({ sides }) =>
+      sides.flatMap(({ instances }) => instances.map(({ id }) => id)),
+    );
     for (const id of [...listed, ...this.busy]) {
       const stop = this.world.get(placements, id)?.row.stop;
       if (stop === "unwanted" || stop === "replaced") this.logged.push(`${id} is stopped while the entrance uses it`);
@@ -124,7 +133,8 @@ export class Site extends Market {
     for (const id of this.#tables.keys()) if (this.world.get(routings, id) === undefined) this.#tables.delete(id);
     for (const { id, row } of Array.from(this.world.all(routings))) {
       this.#tables.set(id, row.routing);
-      const isListed = (instance: string): boolean => row.routing.sides.some(({ instances }) => instances.some((one) => one.id === instance));
+      const isListed = (instance: string): boolean =>
+        row.routing.sides.some(({ instances }) => instances.some((one) => one.id === instance));
       const state = { revision: row.revision, draining: [...this.busy].filter((instance) => !isListed(instance)) };
       if (JSON.stringify(state) !== JSON.stringify(row.reports[0]?.state)) this.receipt("edge", "ReportRouting", id, state);
     }
