@@ -66,8 +66,12 @@ it("the commands of the operator's guide work as printed there", { timeout: 400_
   await typed("aether deploy promote");
   await typed("aether deploy complete");
   expect(await served()).toBe("1.1.0");
+  const [, commit] = /commit (\w+)/.exec(await says("aether backup trigger")) ?? [];
   await typed("aether rollback");
   expect(await served()).toBe("1.0.0");
+  await typed(`aether backup restore ${commit} --yes`);
+  await expect.poll(() => served(), { timeout: 60_000, interval: 100 }).toBe("1.1.0");
+  await typed("aether deploy status --watch");
   expect(await says("aether scale my-service --instances 5")).toBe("my-service is scaled to 5: 5 ready");
   expect(JSON.parse(await says("aether service show my-service -o json"))).toMatchObject({
     dnsName: "my-service.service.aether",

@@ -50,13 +50,8 @@ export const run: Run = async (call, shell) => {
 };
 
 async function readBlueprint(call: Invocation, shell: Shell): Promise<Blueprint> {
-  const [path, stage, written] = [call.arg("file"), call.text("stage"), call.text("strategy")?.toLowerCase()];
-  const strategy = strategies.find((each) => each.replace("-", "") === written?.replaceAll(/[-_/]/g, ""));
-  if (written !== undefined && strategy === undefined)
-    throw usage(
-      `--strategy must be one of ${strategies.join(", ")}`,
-      `for example --strategy ${suggest(written, strategies) ?? "canary"}`,
-    );
+  const [path, stage] = [call.arg("file"), call.text("stage")];
+  const strategy = strategies.find((each) => each === call.text("strategy"));
   if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
   const verb = /[./]/.test(path)
     ? undefined

@@ -1,5 +1,6 @@
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { ServiceShown } from "@aether/core/application/shapes";
+import { totalMax } from "@aether/core/release/release";
 import type { Api } from "../context/api.ts";
 import { orNull, readWorkload } from "../placement/read.ts";
 import type { Run } from "../shell/command.ts";
@@ -16,6 +17,7 @@ const patienceMs = 600_000;
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
     const [{ api }, total = 0] = [connection, call.integer("instances")];
+    if (total > totalMax) throw usage(`a service has at most ${totalMax} instances`, "give each instance more cpu and memory");
     const name = await serviceMeant(api, call.arg("service"));
     await post(api, apiPaths.applications.scale(name), { total, floor: total, cause: call.text("reason") ?? "set by hand" });
     const what = `${name} has ${counted(total, "instance")}`;

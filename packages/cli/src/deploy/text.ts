@@ -36,7 +36,7 @@ export function stateText({ state, split, step, steps, reason, waitsFor }: Deplo
   const place = steps.length === 1 ? "" : ` (step ${step} of ${steps.length})`;
   const why = reason === "" ? "" : `: ${printable(reason)}`;
   const texts = {
-    queued: "is queued behind the deployment before",
+    queued: "is queued",
     preparing: `is preparing${place}${why}`,
     shifting: `is shifting to ${percent(split)}${place}`,
     observing: `is observing ${percent(split)}${place}`,

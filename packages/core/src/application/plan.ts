@@ -30,8 +30,9 @@ export interface ServicePlan {
 
 export function planService(world: World, service: Service, now: number): ServicePlan {
   let againAt = Infinity;
-  // After a recovery the rows do not yet say what runs.
-  if (world.count(agents) > 0 && !isSettled(world)) return { events: [], againAt };
+  // After a recovery or a restore the rows do not yet say what runs. Without any agent, an operator's orders still take their course.
+  const isOrdered = service.row.removing || deploymentsOf(world, service.id, "open").length > 0;
+  if (!isSettled(world) && (world.count(agents) > 0 || !isOrdered)) return { events: [], againAt };
   const isDue = (at: number): boolean => {
     if (at > now) againAt = Math.min(againAt, at);
     return at <= now;

@@ -2,8 +2,9 @@
 import { JudgeDeployment, NoteCounters } from "../deployment/commands.ts";
 import { DeploymentCountersNoted, DeploymentJudged } from "../deployment/events.ts";
 import { judge, type Judgement, type Limits } from "../deployment/judge.ts";
-import { advance, deployments, phaseOf, stepOf, type Deployment, type DeploymentRow, type Stage } from "../deployment/state.ts";
+import { advance, deployments, stepOf, type Deployment, type DeploymentRow, type Stage } from "../deployment/state.ts";
 import type { DomainEvent } from "../kernel/event.ts";
+import { whole } from "../release/rollout.ts";
 
 /** A stage with too little traffic lasts up to so many times its length. */
 const extension = 3;
@@ -24,9 +25,11 @@ export const verdictRules = [
   }),
 ];
 
-/** A service without routes has no traffic to wait for: its instances' health is all there is. */
+/** Without routes, in a hold and before the first share there is no traffic to wait for. */
 export const limitsOf = (row: DeploymentRow): Limits =>
-  row.release.routes.length === 0 || phaseOf(row) === "holding" ? { ...row.rollout, minRequests: 0 } : row.rollout;
+  row.release.routes.length === 0 || row.split === whole || (row.split === 0 && row.rollout.matches.length === 0)
+    ? { ...row.rollout, minRequests: 0 }
+    : row.rollout;
 
 /** When the stage's time is over. Infinity if no verdict would end it. */
 export const stageEnd = (row: DeploymentRow): number =>

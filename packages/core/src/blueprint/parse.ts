@@ -6,7 +6,7 @@ import { servicesMax } from "../deployment/events.ts";
 import type { Strategy } from "../release/rollout.ts";
 import { routeText } from "../routing/spec.ts";
 import { Reader, type Surroundings } from "../workload-file/reader.ts";
-import { topKeys } from "../workload-file/schema.ts";
+import { sectionsByName, topKeys } from "../workload-file/schema.ts";
 import { translate } from "./original-form.ts";
 import { readScaling } from "./scaling.ts";
 import { applicationKeys } from "./schema.ts";
@@ -85,7 +85,8 @@ function readBlueprint(
 ): Omit<Blueprint, "warnings"> {
   const others = ["services", "deployment", "scaling", "environment", "stages"];
   const strays = Object.keys(tree).filter(
-    (key) => Object.hasOwn(topKeys, key) && !Object.hasOwn(applicationKeys, key) && !others.includes(key),
+    (key) =>
+      (Object.hasOwn(topKeys, key) || sectionsByName.has(key)) && !Object.hasOwn(applicationKeys, key) && !others.includes(key),
   );
   for (const key of strays)
     reader.fault([key], `${key} belongs to a service`, "move it below [[services]]; or run this file with: aether run FILE");

@@ -156,7 +156,9 @@ function stageAfter(
   { at, index }: EventContext,
 ): Stage | null {
   const isRepeated = trigger === "resume-requested" && waiting?.for !== "paused" && state === "observing";
-  if (trigger === "routing-confirmed" || isRepeated) return { id: index, since: at, baseline: null, judged: null };
+  // While one entrance is late, the others send the candidate traffic already.
+  if (state === "shifting" || trigger === "routing-confirmed" || isRepeated)
+    return { id: index, since: at, baseline: null, judged: null };
   // What a person has overruled must not be judged again.
   return trigger === "promoted" || !allows(state, "stage-failed") ? null : stage;
 }

@@ -39,3 +39,15 @@ export function claimRefusal(world: World, actor: Identity, id: string, spec: Wo
     "change its blueprint, then: aether deploy FILE",
   );
 }
+
+/** For somebody who gives a service's name where a workload's is wanted. */
+export function serviceHint(world: World, caller: Identity, name: string): Rejection | undefined {
+  const owner = serviceNamed(world, name);
+  if (owner === undefined || !sees(caller, owner.row.tenant)) return undefined;
+  const releases = world.by(workloads, "service", name).flatMap(({ id, row }) => (row.wanted === "running" ? [id] : []));
+  return reject(
+    "not_found",
+    `${name} is a service, and runs as ${releases.join(" and ") || "no workload"}`,
+    "give a workload's name; see: aether apps",
+  );
+}

@@ -1,10 +1,12 @@
 /** What operators do to services between and during deployments. */
 import { describe, expect, it } from "vitest";
 import { aliasOf } from "@aether/core/application/alias";
+import { planService } from "@aether/core/application/plan";
 import { serviceBackup } from "@aether/core/application/restore";
 import { services } from "@aether/core/application/state";
 import { planRestore } from "@aether/core/backup/plan";
 import { registry } from "@aether/core/registry";
+import { readyCluster } from "@aether/core/testing/rules-bench";
 import { specOf } from "@aether/core/workload-spec/testing/specs";
 import { serviceText, servingSite, Site } from "./testing/site.ts";
 
@@ -163,6 +165,16 @@ describe("a service's workloads", () => {
   });
 });
 
+it("a late receipt for a removed routing confirms nothing of the next one under that name", async () => {
+  const site = await servingSite();
+  const stamp = { epoch: { generation: 1, index: site.world.index }, boot: "boot", sequence: 9 };
+  await site.order("RemoveService", "web");
+  site.isLate = true;
+  await site.deploy(serviceText(2));
+  const receipt = { type: "ReportRouting", id: "web", stamp, state: { revision: 2, draining: [] } };
+  expect(site.refusal(receipt, { name: "edge", role: "agent" })).toMatch(/^stale/);
+});
+
 describe("a tenant's people", () => {
   const [ann, bob] = [
     { name: "ann@shop", role: "operator" },
@@ -222,6 +234,14 @@ describe("a restore", () => {
     expect(await restore(site, backup)).toBe(0);
     await restore(site, []);
     expect(site.running()).toBe("");
+  });
+
+  it("is left as it is in a cluster without agents, as a drill needs it", async () => {
+    const site = await servingSite();
+    await site.deploy(serviceText(2), "canary");
+    const { world } = readyCluster(1);
+    world.apply(planRestore(registry, world, backupOf(site), isOurs).things.flatMap(({ events }) => events));
+    expect(planService(world, world.get(services, "web")!, 0).events).toEqual([]);
   });
 
   it("gives a new cluster the stable release and its routes, without the candidate", async () => {

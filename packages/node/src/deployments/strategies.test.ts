@@ -136,6 +136,14 @@ describe("a bad release is taken back", () => {
     expect(site.deployment("web.2")).toMatchObject({ state: "rolled-back", reason: "web-r2.0 crashed twice: out of memory" });
   });
 
+  it("also while its split is not confirmed", async () => {
+    const site = await servingSite();
+    site.losesReceipts = true;
+    await site.deploy(serviceText(2, "", "0.5"), "canary");
+    await site.pass(10_000);
+    expect([site.split(), site.deployment("web.2").state]).toEqual(["web-r1 100% ×4", "rolling-back"]);
+  });
+
   it("when it finds no node, with the reason", async () => {
     const site = await servingSite();
     await site.deploy(serviceText(2, 'memory = "1TiB"\ndeployment.progress_deadline = "1m"'));

@@ -32,6 +32,8 @@ export class Site extends Market {
   requestsPerS = 100;
   /** The entrance takes no new routing, and answers no question. */
   isLate = false;
+  /** It takes routings, and its receipts are lost. */
+  losesReceipts = false;
   /** Instances that keep a connection. */
   readonly busy = new Set<string>();
   readonly #tables = new Map<string, Routing>();
@@ -136,7 +138,8 @@ export class Site extends Market {
       const isListed = (instance: string): boolean =>
         row.routing.sides.some(({ instances }) => instances.some((one) => one.id === instance));
       const state = { revision: row.revision, draining: [...this.busy].filter((instance) => !isListed(instance)) };
-      if (JSON.stringify(state) !== JSON.stringify(row.reports[0]?.state)) this.receipt("edge", "ReportRouting", id, state);
+      if (!this.losesReceipts && JSON.stringify(state) !== JSON.stringify(row.reports[0]?.state))
+        this.receipt("edge", "ReportRouting", id, state);
     }
   }
 
