@@ -97,7 +97,7 @@ export const deployCommands: readonly CommandSpec[] = [
     path: ["rollback"],
     summary: "Take back a deployment, or return to the release before",
     about:
-      "A deployment under way is rolled back. After a completed one, the earlier\nrelease is started at full size, and gets all traffic in one switch.",
+      "A deployment under way is rolled back. After a completed one, the earlier\nrelease starts at full size, and gets all traffic at once.",
     examples: [
       { line: "aether rollback shop", about: "" },
       { line: "aether rollback web --to 7", about: "a release from aether deploy history" },
