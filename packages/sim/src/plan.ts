@@ -54,7 +54,8 @@ export type Defect = (typeof defects)[number];
  * faults show only where it meets itself: a half of the voters that elects, a write that ends when its entry is no more.
  */
 export const profiles = ["elections", "slowDisks", "overwrites", "snapshots"] as const;
-export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | "agents" | "workloads" | "fences" | "none";
+type AgentProfile = "agents" | "workloads" | "fences" | "deployments";
+export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | AgentProfile | "none";
 
 export interface RunOptions {
   readonly seed: number;
@@ -68,8 +69,9 @@ export interface RunOptions {
   readonly agents?: boolean;
   /** The same for `workloads`. The seed decides only if `agents` is not given. */
   readonly workloads?: boolean;
-  /** The profile `fences`, which no seed draws by itself. */
+  /** The profiles `fences` and `deployments`, which no seed draws by itself. */
   readonly fences?: boolean;
+  readonly deployments?: boolean;
   /** Taken as it is in place of what the seed would draw; `forMs` alone stands over it. */
   readonly plan?: PinnedPlan;
 }
@@ -158,8 +160,8 @@ export function drawPlan(options: RunOptions): Plan {
   if (options.mixed === true) return withUpgrade(drawPlan({ ...options, mixed: false, agents: false }), options.forMs);
   const { seed, without = [] } = options;
   const off = leaveOut(without);
-  if (options.fences === true || (options.workloads ?? (options.agents === undefined && hasWorkloads(seed))))
-    return withWorkloads(options, off);
+  const carries = options.workloads ?? (options.agents === undefined && hasWorkloads(seed));
+  if (options.fences === true || options.deployments === true || carries) return withWorkloads(options, off);
   if (options.agents ?? hasAgents(seed)) return withAgents(options, drawAgents(seed, off));
   const draw = makeStream(seed, "mood");
   const profile: WorkloadProfile = draw.chance(0.5) ? "none" : draw.pick(profiles);
@@ -186,10 +188,10 @@ function withAgents(options: RunOptions, agents: AgentsPlan): Plan {
 }
 
 function withWorkloads(options: RunOptions, off: Off): Plan {
-  const { seed, fences = false } = options;
+  const [{ seed, fences = false }, profile] = [options, options.deployments === true ? "deployments" : "workloads"] as const;
   const [agents, workloads] = [{ ...drawAgents(seed, off), copiesPerS: 0 }, drawWorkloads(seed, off)];
-  const plan = withAgents({ ...options, workloads: false, fences: false }, agents);
-  if (!fences) return { ...plan, profile: "workloads", workloads, fences: drawFences(seed, off, 0.2) };
+  const plan = withAgents({ ...options, workloads: false, fences: false, deployments: false }, agents);
+  if (!fences) return { ...plan, profile, workloads, fences: drawFences(seed, off, 0.2) };
   const forMs = options.forMs ?? 0.7 * plan.forMs;
   const fewer = { ...workloads, ordersPerS: workloads.ordersPerS / 10, programFaults: workloads.programFaults / 3 };
   return { ...plan, ...besideFences(seed, agents), forMs, workloads: fewer, fences: drawFences(seed, off, 1) };

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { simulate, type RunReport } from "./simulation.ts";
+import type { RunReport } from "./run-report.ts";
+import { simulate } from "./simulation.ts";
 import { drawPlan, faultKinds, type RunOptions } from "./plan.ts";
 import { commandFor, shrink } from "./shrink.ts";
 

@@ -1,5 +1,5 @@
 /** From a run that broke a rule to a smaller one that still breaks it: fewer kinds of faults, then less time. */
-import type { RunReport } from "./simulation.ts";
+import type { RunReport } from "./run-report.ts";
 import { faultKinds, type RunOptions } from "./plan.ts";
 
 /** A safety phase is not made shorter than this. */
@@ -37,12 +37,23 @@ export async function shrink(
 }
 
 /** The one command that repeats this run. */
-export function commandFor({ seed, forMs, without = [], defect, mixed, agents, workloads, fences }: RunOptions): string {
+export function commandFor({
+  seed,
+  forMs,
+  without = [],
+  defect,
+  mixed,
+  agents,
+  workloads,
+  fences,
+  deployments,
+}: RunOptions): string {
   const parts = [`npm run sim -- --seed ${seed}`];
   if (mixed === true) parts.push("--mixed");
   if (agents === true) parts.push("--agents");
   if (workloads === true) parts.push("--workloads");
   if (fences === true) parts.push("--fences");
+  if (deployments === true) parts.push("--deployments");
   if (forMs !== undefined) parts.push(`--for ${forMs}`);
   if (without.length > 0) parts.push(`--without ${without.join()}`);
   if (defect !== undefined) parts.push(`--defect ${defect}`);

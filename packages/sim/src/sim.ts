@@ -1,12 +1,14 @@
 /** `npm run sim -- --seed N | --plan FILE [--timeline] [--for MS] [--without kind,kind]`: one run, told. */
 import { parseArgs } from "node:util";
 import { type Defect, defects, type FaultKind, faultKinds, type RunOptions } from "./plan.ts";
-import { simulate, type RunReport } from "./simulation.ts";
+import type { RunReport } from "./run-report.ts";
+import { simulate } from "./simulation.ts";
 import { readRegression, writeRegression } from "./regressions.ts";
 import { commitOf } from "./soak/record.ts";
 import { runProgram } from "./program.ts";
 
-const usage = `usage: npm run sim -- --seed N [--mixed | --agents | --workloads | --fences] [--timeline] [--for MS] [--without KIND,KIND]
+const usage = `usage: npm run sim -- --seed N [--mixed | --agents | --workloads | --fences | --deployments] [--timeline] [--for MS]
+                   [--without KIND,KIND]
                       [--defect NAME] [--pin FILE]
        npm run sim -- --plan FILE [--timeline] [--for MS]
   --seed N          which run to simulate: a whole number
@@ -14,6 +16,7 @@ const usage = `usage: npm run sim -- --seed N [--mixed | --agents | --workloads 
   --agents          agents join, carry jobs and fail beside the members
   --workloads       agents bid for workloads and run them
   --fences          nodes with singletons fall silent and are fenced
+  --deployments     an application is released through late proxies
   --plan FILE       the run pinned in this file (packages/sim/regressions holds some)
   --pin FILE        write the run's plan to this new file if it is broken, to be simulated again when seeds have moved
   --found TEXT      with --pin: what was wrong, for the next reader
@@ -43,6 +46,7 @@ function parse(): Options {
       agents: { type: "boolean", default: false },
       workloads: { type: "boolean", default: false },
       fences: { type: "boolean", default: false },
+      deployments: { type: "boolean", default: false },
       for: { type: "string" },
       without: { type: "string", default: "" },
       defect: { type: "string" },
@@ -53,7 +57,7 @@ function parse(): Options {
   const without = values.without.split(",").filter((kind) => kind !== "");
   const forMs = values.for === undefined ? undefined : Number(values.for);
   if ((values.seed === undefined) === (plan === undefined)) throw new Error("say --seed or --plan");
-  if (values.mixed && (values.agents || values.workloads || values.fences))
+  if (values.mixed && (values.agents || values.workloads || values.fences || values.deployments))
     throw new Error("say --mixed alone: the first release has no agents");
   if (!Number.isSafeInteger(seed) || seed < 0) throw new Error("--seed takes a whole number");
   if (forMs !== undefined && !(forMs >= 0)) throw new Error("--for takes milliseconds");
@@ -66,6 +70,7 @@ function parse(): Options {
     ...(values.agents ? { agents: true } : {}),
     ...(values.workloads ? { workloads: true } : {}),
     ...(values.fences ? { fences: true } : {}),
+    ...(values.deployments ? { deployments: true } : {}),
     without: without as FaultKind[],
     ...(plan === undefined ? {} : { plan }),
     ...(forMs === undefined ? {} : { forMs }),

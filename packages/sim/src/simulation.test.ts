@@ -1,5 +1,6 @@
 import { afterAll, describe, expect, it } from "vitest";
-import { simulate, type RunReport } from "./simulation.ts";
+import type { RunReport } from "./run-report.ts";
+import { simulate } from "./simulation.ts";
 import { type Defect, defects, faultKinds } from "./plan.ts";
 
 /** The slice of every run; the long way is `npm run soak`. */

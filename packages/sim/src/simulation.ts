@@ -23,6 +23,7 @@ import { Client } from "./load/client.ts";
 import { Backups } from "./load/backups.ts";
 import { Restorer } from "./load/restorer.ts";
 import { FaultInjector } from "./fault-injector.ts";
+import { Deployments } from "./deployments/deployments.ts";
 import { Fences } from "./fences/fences.ts";
 import { calm } from "./net/network.ts";
 import { LastDisk } from "./recovering/last-disk.ts";
@@ -31,25 +32,13 @@ import { RollingUpgrade } from "./upgrade/rolling-upgrade.ts";
 import { Workloads } from "./workloads/workloads.ts";
 import { every } from "./world/every.ts";
 import { drawPlan, type RunOptions, type Plan } from "./plan.ts";
+import type { RunReport } from "./run-report.ts";
 
 /** Virtual time that the parts of a run may take, in milliseconds. */
 const limits = { form: 60_000, reopen: 30_000, elect: 60_000, converge: 180_000, drain: 30_000, answer: 10_000, agents: 300_000 };
 const watchers = 2;
 /** Between two looks at what has to be so at any moment. What members owe takes some ticks. */
 const lookMs = ({ tickMs }: Plan): number => Math.max(25, 2.5 * tickMs);
-
-export interface RunReport {
-  readonly seed: number;
-  readonly plan: Plan;
-  /** Null: nothing was wrong. */
-  readonly violation: { readonly rule: string; readonly message: string } | null;
-  readonly virtualMs: number;
-  readonly steps: number;
-  /** Equal for equal runs. */
-  readonly trace: number;
-  readonly counts: Readonly<Record<string, number>>;
-  readonly timeline: readonly string[];
-}
 
 export async function simulate(options: RunOptions): Promise<RunReport> {
   const simulation = new Simulation(drawPlan(options));
@@ -80,6 +69,7 @@ class Simulation {
   readonly #agents: Agents | null;
   readonly #workloads: Workloads | undefined;
   readonly #fences: Fences | undefined;
+  readonly #deployments: Deployments | undefined;
   readonly #watchers: Watcher[] = [];
   #readmitting = new Set<SimNode>();
 
@@ -90,7 +80,9 @@ class Simulation {
     this.#upgrade = plan.upgrade === undefined ? null : new RollingUpgrade(this.cluster, plan.upgrade);
     this.#workloads = plan.agents && plan.workloads && new Workloads(this.cluster, plan.agents, plan.workloads);
     this.#fences = this.#workloads && plan.fences && new Fences(this.#workloads, plan.fences);
-    this.#agents = plan.agents === undefined ? null : new Agents(this.cluster, plan.agents, this.#workloads?.workOf);
+    this.#deployments = this.#workloads && plan.profile === "deployments" ? new Deployments(this.#workloads) : undefined;
+    this.#agents =
+      plan.agents === undefined ? null : new Agents(this.cluster, plan.agents, (this.#deployments ?? this.#workloads)?.workOf);
   }
 
   async run(): Promise<void> {
@@ -104,7 +96,8 @@ class Simulation {
     this.#watch();
     const until = world.now + plan.forMs;
     this.cluster.faultsEndAt = until;
-    for (const part of [this.#injector, this.#upgrade, this.#agents, this.#workloads, this.#fences]) part?.start();
+    for (const part of [this.#injector, this.#upgrade, this.#agents, this.#workloads, this.#fences, this.#deployments])
+      part?.start();
     await this.#pass(until, () => world.now >= until);
     this.#injector.stop();
     if (this.#upgrade !== null) this.#upgrade.resting = true;
@@ -141,6 +134,7 @@ class Simulation {
       agents: this.#agents?.counts,
       workloads: this.#workloads?.counts,
       fences: this.#fences?.counts,
+      deployments: this.#deployments?.counts,
       upgrade: this.#upgrade?.counts,
     });
   }
@@ -290,6 +284,7 @@ class Simulation {
     };
     await this.#fences?.conclude(settle);
     if (this.#agents !== null) await settle("agents settle after the faults", () => this.#agents?.unsettled() ?? []);
+    await this.#deployments?.conclude(settle);
     await this.#workloads?.conclude(settle);
     const loads = [...this.#clients, ...this.#restorers];
     for (const load of loads) load.resting = true;

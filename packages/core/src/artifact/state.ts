@@ -37,7 +37,7 @@ export function tagsFor(caller: Identity, row: Pick<ArtifactRow, "tags"> | undef
   return tags.flatMap((tag) => (tenantOf(tag) === tenant ? { ...tag, name: tag.name.slice(0, -tenant.length - 1) } : []));
 }
 
-/** The workloads that name it, removed ones too, and the services that can go back to it. Their tables are given by name, because their folder imports this one. */
+/** The workloads and services that name it, removed ones too. Their tables are given by name: their folders import this one. */
 export const usersOf = (world: World, digest: string, caller?: Identity): readonly string[] =>
   [
     ...world

@@ -21,7 +21,7 @@ export const routingRules = [
     if (row === undefined || world.get(entrances, entrance) === undefined)
       return reject("forbidden", `agent ${entrance} has no routing ${id}`);
     const before = row.reports.find((report) => report.entrance === entrance);
-    if (!isNewer(stamp, before?.stamp) || state.revision > row.revision)
+    if (!isNewer(stamp, before?.stamp) || state.revision > row.revision || stamp.epoch.index < row.created)
       return reject("stale", `routing ${id} has a newer receipt`);
     return { events: [RoutingReported.of(id, { entrance, stamp, state })] };
   }),

@@ -33,7 +33,7 @@ const set = (id: string, more: Partial<Routing>) => bench.outcome(SetRouting.of(
 const routed = (id: string, tenant: string | null, ...routes: Route[]) => set(id, { tenant, routes });
 
 function receipt(node: string, type: string, id: string, state: object, boot = "boot") {
-  const stamp = { epoch: { generation: 1, index: ++sequence }, boot, sequence };
+  const stamp = { epoch: { generation: 1, index: 1_000 + ++sequence }, boot, sequence };
   return bench.outcome({ type, id, stamp, state }, { name: node, role: "agent" });
 }
 const hello = (node: string, boot?: string, level = 4) =>

@@ -1,4 +1,4 @@
-import { foreignEvent } from "../kernel/event.ts";
+import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Stamp } from "../kernel/view.ts";
 import type { Table } from "../kernel/world.ts";
 import type { RoutingEvent } from "./events.ts";
@@ -7,6 +7,8 @@ import { isHttp, type Routing, type RoutingReport } from "./spec.ts";
 export interface RoutingRow {
   /** From 1; it grows by one with each change. */
   readonly revision: number;
+  /** The index of its first entry. A receipt from an earlier view is about a routing that was removed. */
+  readonly created: number;
   readonly routing: Routing;
   /** The newest receipt of each entrance. */
   readonly reports: readonly { readonly entrance: string; readonly stamp: Stamp; readonly state: RoutingReport }[];
@@ -25,11 +27,16 @@ export const routings: Table<RoutingRow, "host" | "port" | "tenant"> = {
   },
 };
 
-export function evolveRouting(row: RoutingRow | undefined, event: RoutingEvent): RoutingRow | undefined {
+export function evolveRouting(row: RoutingRow | undefined, event: RoutingEvent, { index }: EventContext): RoutingRow | undefined {
   switch (event.type) {
     case "RoutingSet": {
       const { revision, routing } = event;
-      return { revision, routing, reports: row?.reports.filter(({ state }) => state.revision >= revision - revisionsKept) ?? [] };
+      return {
+        revision,
+        created: row?.created ?? index,
+        routing,
+        reports: row?.reports.filter(({ state }) => state.revision >= revision - revisionsKept) ?? [],
+      };
     }
     case "RoutingReported": {
       if (row === undefined) throw new Error(`${event.type} of routing ${event.id}, which does not exist`);

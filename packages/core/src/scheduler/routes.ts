@@ -13,6 +13,7 @@ import * as commands from "../workload/commands.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { accountOf } from "./ledger.ts";
+import { serviceHint } from "./owned.ts";
 import { InstanceShown, VolumeShown, WorkloadShown, WorkloadSummary } from "./shapes.ts";
 import { showVolume } from "./show-volume.ts";
 import { showInstance, showWorkload, summaryOf } from "./show.ts";
@@ -82,7 +83,7 @@ export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.",
     etag: true,
     read: (world, { params: { name }, now, caller }) => {
       const workload = visibleWorkload(world, caller, name);
-      return workload === undefined ? noWorkload(name) : showWorkload(world, workload, now);
+      return workload === undefined ? (serviceHint(world, caller, name) ?? noWorkload(name)) : showWorkload(world, workload, now);
     },
   }),
   declare: route({

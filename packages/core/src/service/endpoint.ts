@@ -12,7 +12,7 @@ export interface Endpoint extends EndpointRow {
 
 export function endpointOf(id: string, row: EndpointRow): Endpoint {
   const [service = "", slot = ""] = id.split(".");
-  return { id, service, slot, ...row };
+  return { id, service: row.alias ?? service, slot, ...row };
 }
 
 /** 2 comes before 10. */

@@ -13,6 +13,8 @@ export const EndpointFields = Schema.Struct({
   node: NodeName,
   pool: GroupName,
   tenant: Schema.optionalKey(Name),
+  /** The service of an application, whose name it has in place of its workload's. */
+  alias: Schema.optionalKey(Name),
   host: matching(/^[0-9A-Fa-f.:]{2,45}$/, "an IP address"),
   /** In the order of the template. */
   ports: listOf(

@@ -1,4 +1,5 @@
 import * as Schema from "effect/Schema";
+import { aliasOf } from "../application/alias.ts";
 import { reject } from "../kernel/command.ts";
 import { consistency, Count, listQuery, named, nextPage, TrueOrFalse, Written } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
@@ -70,7 +71,8 @@ export const serviceRoutes = routeGroup("services", "Workloads with ports, and w
     query: consistency,
     success: ServiceShown,
     read: (world, { params: { name }, caller }) => {
-      const workload = visibleWorkload(world, caller, name);
+      const release = world.by(workloads, "service", name).find(({ id }) => aliasOf(world, id) === name);
+      const workload = visibleWorkload(world, caller, release?.id ?? name);
       if (workload === undefined)
         return reject("not_found", `there is no service ${name}`, "aether service list shows the services");
       const why = whyNoService(workload);
@@ -80,7 +82,7 @@ export const serviceRoutes = routeGroup("services", "Workloads with ports, and w
           `workload ${name} is no service: ${why}`,
           "a service is a workload with [[ports]] that is no job",
         );
-      const active = world.by(placements, "workload", name).filter(({ row }) => isActive(row));
+      const active = world.by(placements, "workload", workload.id).filter(({ row }) => isActive(row));
       const instances = active.toSorted((a, b) => a.row.slot.length - b.row.slot.length).map((one) => instanceOf(world, one));
       return { ...summaryOf(world, workload), instances };
     },
@@ -95,7 +97,7 @@ function whyNoService({ row: { spec, wanted } }: Workload): string | undefined {
 
 const summaryOf = (world: World, { id, row: { spec } }: Workload): ServiceSummary => ({
   name: id,
-  dnsName: `${serviceName(id)}.${clusterDomain}`,
+  dnsName: `${serviceName(aliasOf(world, id) ?? id)}.${clusterDomain}`,
   tenant: spec.tenant ?? null,
   pool: spec.constraints.pool,
   ports: spec.template.ports.map(({ name, protocol, host }) => ({ name, protocol, port: host ?? null })),
@@ -108,7 +110,7 @@ function instanceOf(world: World, { id, row }: Placement): typeof ServiceInstanc
   const { host = null, ports = [] } = listed ?? reported ?? {};
   return {
     name: `${row.workload}.${row.slot}`,
-    dnsName: `${instanceName({ service: row.workload, slot: row.slot })}.${clusterDomain}`,
+    dnsName: `${instanceName({ service: aliasOf(world, row.workload) ?? row.workload, slot: row.slot })}.${clusterDomain}`,
     node: row.node,
     state: listed === undefined ? unlisted : "listed",
     host,

@@ -1,4 +1,5 @@
 import { agents } from "../agent/state.ts";
+import { aliasOf } from "../application/alias.ts";
 import { parseAddress } from "../kernel/address.ts";
 import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Table, World } from "../kernel/world.ts";
@@ -33,7 +34,15 @@ export function reportedEndpoint(world: World, id: string): EndpointRow | undefi
     return port === undefined ? [] : { name, protocol, port };
   });
   if (pool === undefined || ports.length === 0 || !isIpAddress(host)) return undefined;
-  return { node: row.node, pool, ...(row.tenant !== undefined && { tenant: row.tenant }), host, ports };
+  const alias = aliasOf(world, row.workload);
+  return {
+    node: row.node,
+    pool,
+    ...(row.tenant !== undefined && { tenant: row.tenant }),
+    ...(alias !== undefined && { alias }),
+    host,
+    ports,
+  };
 }
 
 const isIpAddress = (host: string): boolean =>

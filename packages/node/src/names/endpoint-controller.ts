@@ -1,14 +1,18 @@
 /** The leader's controller of endpoints: it lists the instances that serve, and unlists the others. */
 import { agents, standingOf } from "@aether/core/agent/state";
+import { services } from "@aether/core/application/state";
 import { clusters, theCluster } from "@aether/core/cluster/state";
+import { deployments } from "@aether/core/deployment/state";
 import { isSameJson } from "@aether/core/kernel/canonical-json";
 import type { Command } from "@aether/core/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
 import { placements } from "@aether/core/placement/state";
+import { serviceOf } from "@aether/core/release/release";
 import { batchMax, UpdateEndpoints } from "@aether/core/service/commands";
 import { roomIn } from "@aether/core/service/decide";
 import { namesLevel } from "@aether/core/service/events";
 import { endpoints, reportedEndpoint } from "@aether/core/service/state";
+import { workloads } from "@aether/core/workload/state";
 import type { Clock } from "@aether/raft/types";
 import type { Log } from "../process/log.ts";
 import type { ControllerContext, NodeController } from "../runner/controller.ts";
@@ -27,7 +31,7 @@ const batchesMax = 5;
 
 export const endpointController = (ports: EndpointPorts): NodeController => ({
   name: "endpoints",
-  watches: [placements.name, agents.name, endpoints.name, clusters.name],
+  watches: [placements.name, agents.name, endpoints.name, clusters.name, services.name, deployments.name],
   gapMs: pauseMs.min,
   start(context) {
     const term = new Term(ports, context);
@@ -85,6 +89,10 @@ class Term {
 
   #follow(wakeup: Wakeup): void {
     for (const id of changedIds(wakeup, placements.name)) this.#readPlacement(id, true);
+    // An application's service may have given its name to another release.
+    for (const name of new Set([...changedIds(wakeup, services.name), ...changedIds(wakeup, deployments.name).map(serviceOf)]))
+      for (const release of this.#context.world.by(workloads, "service", name))
+        for (const { id } of this.#context.world.by(placements, "workload", release.id)) this.#readPlacement(id, false);
     for (const name of changedIds(wakeup, agents.name)) {
       this.#readAgent(name);
       for (const id of this.#reachability.idsOn(name)) this.#readPlacement(id, false);

@@ -35,7 +35,11 @@ export class AgentRules {
   }
 
   committed(events: readonly DomainEvent[], index: number): void {
-    if (events.some(({ type }) => !/^(Setting|JobReported|Workload|Auction|Placement|Volume|Fenc)/.test(type)))
+    if (
+      events.some(
+        ({ type }) => !/^(Setting|JobReported|Workload|Auction|Placement|Volume|Fenc|Routing|Deployment|Endpoint)/.test(type),
+      )
+    )
       this.views.scan(this.#scene.rows, index);
     for (const event of events) if (/^(Agent|Job)/.test(event.type)) this.#event(event, index);
     for (const box of this.#boxes) if (events.some(({ id }) => id === box.name)) this.checkWork(box);

@@ -11,8 +11,9 @@ import { jobs } from "@aether/node/sessions/testing/job-noun";
 const refusal = "needs a newer agent";
 const lineOf = (things: object): string => canonicalJson(things).replaceAll(/\n */g, "");
 
-/** Placements and volumes are judged by what comes of them. */
-const isCompared = ([thing]: readonly [string, unknown]): boolean => !/^(placement|volume)\//.test(thing);
+/** Placements, volumes and what routes to them are judged by what comes of them. */
+const isCompared = ([thing]: readonly [string, unknown]): boolean =>
+  !/^(placement|volume|entrance|routing|endpoint)\//.test(thing);
 
 export const textOf = ({ things, refused }: View): string =>
   lineOf(

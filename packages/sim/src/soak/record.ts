@@ -26,6 +26,7 @@ export interface SoakRecord {
   readonly agents?: boolean;
   readonly workloads?: boolean;
   readonly fences?: boolean;
+  readonly deployments?: boolean;
   /** The first seed, and the last that was begun. */
   readonly from: number;
   readonly to: number;

@@ -1,7 +1,7 @@
 /** Run after run in worker threads, with the sums of what happened in them. */
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
-import type { RunReport } from "../simulation.ts";
+import type { RunReport } from "../run-report.ts";
 import type { RunOptions } from "../plan.ts";
 import { type BrokenRun, type SoakRecord } from "./record.ts";
 import { sumOf } from "../counts.ts";
@@ -20,6 +20,7 @@ export interface SoakOptions {
   readonly agents?: boolean;
   readonly workloads?: boolean;
   readonly fences?: boolean;
+  readonly deployments?: boolean;
   readonly onBroken?: (simulation: BrokenRun) => void;
 }
 
@@ -40,8 +41,18 @@ export const runOf = (
     agents = false,
     workloads = false,
     fences = false,
-  }: Pick<SoakOptions, "mixed" | "agents" | "workloads" | "fences">,
-): RunOptions => (fences ? { seed, fences } : workloads ? { seed, workloads } : agents ? { seed, agents } : { seed, mixed });
+    deployments = false,
+  }: Pick<SoakOptions, "mixed" | "agents" | "workloads" | "fences" | "deployments">,
+): RunOptions =>
+  deployments
+    ? { seed, deployments }
+    : fences
+      ? { seed, fences }
+      : workloads
+        ? { seed, workloads }
+        : agents
+          ? { seed, agents }
+          : { seed, mixed };
 
 export class Soak {
   readonly #options: SoakOptions;
@@ -87,6 +98,7 @@ export class Soak {
       ...(this.#options.agents === true ? { agents: true } : {}),
       ...(this.#options.workloads === true ? { workloads: true } : {}),
       ...(this.#options.fences === true ? { fences: true } : {}),
+      ...(this.#options.deployments === true ? { deployments: true } : {}),
       from: this.#options.from,
       to: this.#next - 1,
       runs: this.#runs,

@@ -51,7 +51,7 @@ export class Workloads {
       cluster.observe(() => this.#committed(ours as WorkEvent[], index));
     };
     cluster.askAgents = (parts, question) => askAgents(parts, question).finally(this.#strikeLeader(parts.node));
-    operate(this.scene, this.#plan);
+    if (cluster.plan.profile !== "deployments") operate(this.scene, this.#plan);
   }
 
   /** `must` lets time pass until the list is empty. The agents have settled. */
@@ -67,7 +67,7 @@ export class Workloads {
       const resting = schedules().filter(({ row }) => isBetweenRuns(row) && counts["WorkloadRunDue"] === runs);
       return [...outcome().gaps(), ...resting.map(({ id }) => `${id} does not come due`)];
     });
-    if (cluster.plan.profile === "fences") return;
+    if (cluster.plan.profile === "fences" || cluster.plan.profile === "deployments") return;
     await must("an idle cluster writes nothing", () => {
       for (const { id } of schedules()) cluster.order(StopWorkload.of(id, {}));
       return cluster.world.now < this.#lastWrite.at + idleMs ? [this.#lastWrite.what] : outcome().gaps();
