@@ -78,6 +78,7 @@ export const secretCommands: readonly CommandSpec[] = [
       text("auth-mount", "PATH", "of the AppRole method (default approle)"),
       text("namespace", "PATH", "or none"),
       { ...text("ca", "FILE", "the authority of Vault's certificate; or none"), completion: "file" },
+      text("check-every", "TIME", "how often to look for changed secrets: 1s to 24h, or never (default 1m)"),
     ],
     outputs: tableAndJson,
     load: async () => ({ run: (await import("./stores.ts")).set }),

@@ -17,6 +17,7 @@ import { provider } from "../provider/provider-call.ts";
 import { builtCommand } from "../testing/built-command.ts";
 import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
+import { withApi } from "../testing/with-api.ts";
 
 const toml = `[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n[raft]\ntick_ms = 25\n`;
 const patiently = { timeout: 60_000, interval: 100 };
@@ -55,7 +56,13 @@ function run(name: string, keys: string, ...flags: string[]): Promise<string> {
 async function expectNotes(name: string, lines: readonly string[]): Promise<void> {
   await expect.poll(() => textIn(join(operator.folder, name)).trim().split("\n"), patiently).toEqual(lines);
 }
-const instance = async (name: string) => (await json<WorkloadShown>("workload", "show", name)).instances[0];
+async function get<A>(path: string): Promise<A> {
+  const answer = await withApi(operator.home, (api) => api.call<A>("GET", path));
+  printed.push(JSON.stringify(answer));
+  return answer;
+}
+const historyOf = async (thing: string) => JSON.stringify(await get(`/v1/history/${thing}`));
+const instance = async (name: string) => (await get<WorkloadShown>(`/v1/workloads/${name}`)).instances[0];
 const taskFolder = async (name: string) =>
   join(operator.clusterFolder, "agents/n1/data/tasks", (await instance(name))?.placement ?? "");
 
@@ -92,7 +99,7 @@ it("a change restarts one and signals the other, also when the agent was away", 
   expect(await set("db/password", "planted-2")).toBe(
     "secret db/password is set (revision 2)\nnew files and SIGHUP: proxy\nrestarting: web\n",
   );
-  await expect.poll(() => aether(0, "history", "secret/db/password"), patiently).toMatch(/SecretAnnounced[^]*SecretAnnounced/);
+  await expect.poll(() => historyOf("secret/db/password"), patiently).toMatch(/SecretAnnounced[^]*SecretAnnounced/);
   await startAgent();
   await expectNotes("web", ["start planted-1", "start planted-2"]);
   await expectNotes("proxy", ["start planted-1", "hup planted-2"]);
@@ -141,25 +148,33 @@ it("a tenant's person sets and sees only the tenant's secrets", long, async () =
   await set("db/password", "planted-shop", "--context", "ann");
   const { secrets } = await json<{ secrets: SecretListed[] }>("secret", "list", "--context", "ann");
   expect(secrets).toMatchObject([{ name: "db/password", revision: 1, changedBy: "ann@shop", usedBy: [] }]);
-  await aether(3, "secret", "history", "store.p12", "--context", "ann");
+  await Promise.all([
+    aether(3, "secret", "history", "store.p12", "--context", "ann"),
+    // With the sealed values, a guess at an earlier one could be tested.
+    aether(3, "history", "secret/tenants/shop/db/password", "--context", "ann"),
+  ]);
   await aether(0, "context", "use", "local");
   await run("till", 'tenant = "shop"\nenvironment = { WORD = "${secrets:db/password}" }');
   await expectNotes("till", ["start planted-shop"]);
 });
 
-it("a workload gets a field from Vault, and runs on while Vault is sealed", long, async () => {
+it("a workload gets a field from Vault, restarts for a new version, and runs on while Vault is sealed", long, async () => {
   await vault.put("apps/db", { password: "planted-vault" });
   await set("vault/secret-id", vault.secretId);
-  await aether(0, "secret", "store", "set", "corp", "--prefix", "apps", "--url", `${vault.url}/`, "--role-id", vault.roleId);
+  const flags = ["--prefix", "apps", "--url", `${vault.url}/`, "--role-id", vault.roleId, "--check-every", "1s"];
+  await aether(0, "secret", "store", "set", "corp", ...flags);
   expect(await aether(1, "secret", "store", "check", "corp", "apps/db#pin")).toContain("no JSON with that field");
   await run("api", 'environment = { WORD = "${secrets:apps/db#password}" }');
   await expectNotes("api", ["start planted-vault"]);
+  await expect.poll(() => historyOf("secret-version/apps/db"), patiently).toContain("SecretVersionSeen");
+  await vault.put("apps/db", { password: "planted-new" });
+  await expectNotes("api", ["start planted-vault", "start planted-new"]);
   await vault.seal();
   await aether(0, "workload", "restart", "api", "--detach");
   await expect
     .poll(async () => (await instance("api"))?.message, patiently)
     .toMatch(/waits for its secrets: store corp: .* is sealed/);
-  await expectNotes("api", ["start planted-vault"]);
+  await expectNotes("api", ["start planted-vault", "start planted-new"]);
 });
 
 it("no value, encoded or hashed, is in an output, a command line, a backup or any file of the cluster", long, async () => {
@@ -182,7 +197,7 @@ it("no value, encoded or hashed, is in an output, a command line, a backup or an
       lstatSync(file, { throwIfNoEntry: false })?.isFile() ? [[file, readFileSync(file)] as const] : [],
     ),
   ]);
-  const needles = [...values, "planted-3", "planted-vault"].flatMap((value) => [
+  const needles = [...values, "planted-3", "planted-vault", "planted-new"].flatMap((value) => [
     Buffer.from(value).subarray(0, 7),
     Buffer.from(value).subarray(0, 6).toString("base64"),
     Buffer.from(value).subarray(0, 7).toString("hex"),

@@ -8,6 +8,7 @@ import type { Api, Written } from "../context/api.ts";
 import { readCertificates } from "../fence/trust.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
+import { parseDuration } from "../shell/parse.ts";
 import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
 import { renderTable, type Column } from "../shell/table.ts";
@@ -29,12 +30,20 @@ const vaultFlags: FieldFlags<Partial<Vault>> = {
   ca: ["ca", readAuthority],
 };
 
+type Common = Omit<SecretStore, "vault">;
+const commonFlags: FieldFlags<Common> = { checkEveryMs: ["check-every", parseInterval] };
+
 const columns: readonly Column<StoreShown>[] = [
   { title: "NAME", cell: ({ name }) => name },
   { title: "PREFIX", cell: ({ prefix }) => prefix },
   { title: "MOUNT", cell: ({ vault }) => vault?.mount ?? "-" },
   { title: "NAMESPACE", cell: ({ vault }) => vault?.namespace ?? "-", wide: true },
   { title: "SECRET ID", cell: ({ vault }) => vault?.secretId ?? "-", wide: true },
+  {
+    title: "CHECK",
+    cell: ({ checkEveryMs = 60_000 }) => (checkEveryMs === 0 ? "never" : `${checkEveryMs / 1_000}s`),
+    wide: true,
+  },
   { title: "STORE", cell: ({ vault }) => vault?.url ?? "the cloud's", long: "cut" },
 ];
 
@@ -89,13 +98,15 @@ function storeOf(call: Invocation, before: SecretStore | undefined): SecretStore
   const prefix =
     typed === undefined ? before?.prefix : checked(call, "--prefix", SecretStore.fields.prefix, `${withoutSlashes(typed)}/`);
   if (prefix === undefined) throw usage("a new store needs --prefix", help);
+  const kept = before?.checkEveryMs === undefined ? {} : { checkEveryMs: before.checkEveryMs };
+  const common = withFlags<Common>(call, { prefix, ...kept }, SecretStore.fields, commonFlags);
   const namesVault = Object.values(vaultFlags).some(([flag]) => call.text(flag) !== undefined);
   if (call.switched("cloud") && namesVault) throw usage("--cloud takes none of Vault's flags", help);
-  if (call.switched("cloud") || (before !== undefined && before.vault === undefined && !namesVault)) return { prefix };
+  if (call.switched("cloud") || (before !== undefined && before.vault === undefined && !namesVault)) return common;
   const vault = withFlags<Partial<Vault>>(call, before?.vault ?? defaults, Vault.fields, vaultFlags);
   if (vault.url === undefined || vault.roleId === undefined)
     throw usage("a new store needs --url and --role-id, or --cloud", help);
-  return { prefix, vault: vault as Vault };
+  return { ...common, vault: vault as Vault };
 }
 
 /** The member that checked it. */
@@ -117,6 +128,12 @@ async function checkStore(api: Api, name: string, reference: string | undefined,
 function parseUrl(text: string): string {
   if (text.includes("@")) throw usage("--url must not hold a user or password", help);
   return text.replace(/(?:\/v1)?\/*$/, "").toLowerCase();
+}
+
+function parseInterval(text: string): number {
+  const ms = text === "never" ? 0 : (parseDuration(text) ?? -1);
+  if (ms === 0 || (ms >= 1_000 && ms <= 86_400_000)) return ms;
+  throw usage(`--check-every ${JSON.stringify(text)}: 1s to 24h, or never, is expected`, "for example --check-every 5m");
 }
 
 function parseReference(text: string): string {

@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
-import { matching } from "../kernel/fields.ts";
+import { between, matching } from "../kernel/fields.ts";
 
 const optional = Schema.optionalKey;
 const VaultPath = matching(/^(?=.{1,256}$)\w[\w.-]*(?:\/\w[\w.-]*)*$/, "a path such as secret or team/kv");
@@ -26,6 +26,8 @@ export type Vault = typeof Vault.Type;
 export const SecretStore = Schema.Struct({
   prefix: matching(/^(?=.{2,200}$)(?:[A-Za-z0-9][\w.-]*\/)+$/, "a folder such as apps/"),
   vault: optional(Vault),
+  /** How often the leader looks for new versions. 0: never. Default: a minute. */
+  checkEveryMs: optional(Schema.Union([Schema.Literal(0), between(1_000, 86_400_000)])),
 });
 export type SecretStore = typeof SecretStore.Type;
 

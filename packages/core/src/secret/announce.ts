@@ -6,12 +6,11 @@ import type { DomainEvent } from "../kernel/event.ts";
 import type { Stored, World } from "../kernel/world.ts";
 import { PlacementSecretsChanged } from "../placement/events.ts";
 import { isActive, placements } from "../placement/state.ts";
-import { referencesIn, secretPathsOf, startTextsOf } from "../workload-spec/secrets.ts";
+import { newestPathsIn, newestPathsOf, referencesIn, startTextsOf } from "../workload-spec/secrets.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
 import { WorkloadRestarted } from "../workload/events.ts";
 import { workloads, type WorkloadRow } from "../workload/state.ts";
 import { SecretAnnounced } from "./events.ts";
-import type { SecretRow } from "./state.ts";
 
 export type Reaction = NonNullable<WorkloadSpec["onSecretChange"]>;
 
@@ -33,25 +32,28 @@ export function reactionRefusal(world: World, { onSecretChange }: WorkloadSpec):
 export function reactionOf(world: World, { id, row: { spec, wanted } }: Stored<WorkloadRow>, path: string): Reaction {
   const { template, tenant, type, onSecretChange = "restart" } = spec;
   const runs = wanted === "running" && world.by(placements, "workload", id).some(({ row }) => isActive(row));
-  if (!runs || onSecretChange === "none" || !secretPathsOf(template, tenant).includes(path)) return "none";
-  const isFixed = referencesIn(startTextsOf(template), tenant).some((reference) => reference.path === path);
+  if (!runs || onSecretChange === "none" || !newestPathsOf(template, tenant).includes(path)) return "none";
+  const isFixed = newestPathsIn(referencesIn(startTextsOf(template), tenant)).includes(path);
   if (onSecretChange !== "restart" && !isFixed) return onSecretChange;
   return type === "job" ? "none" : "restart";
 }
 
-/** One entry's worth. The secret stays due until its last workload has been told. */
-export function announce(world: World, { id: path, row: { changes, untoldAfter } }: Stored<SecretRow>): readonly DomainEvent[] {
-  const [{ revision, at }] = changes;
+/** One entry's worth. The secret stays due until its last workload has been told; `told` records how far that is. */
+export function announce(
+  world: World,
+  path: string,
+  { at, untoldAfter }: { readonly at: number; readonly untoldAfter: string | null },
+  told: (progress: { readonly upTo?: string }) => DomainEvent,
+): readonly DomainEvent[] {
   const events: DomainEvent[] = [];
   let upTo: string | undefined;
   for (const workload of world.by(workloads, "secret", path)) {
     if (workload.id <= (untoldAfter ?? "")) continue;
     events.push(...orders(world, workload, path, at));
-    if (events.length > eventsMax)
-      return [...events.slice(0, eventsMax), ...(upTo === undefined ? [] : [SecretAnnounced.of(path, { revision, upTo })])];
+    if (events.length > eventsMax) return [...events.slice(0, eventsMax), ...(upTo === undefined ? [] : [told({ upTo })])];
     upTo = workload.id;
   }
-  return [...events, SecretAnnounced.of(path, { revision })];
+  return [...events, told({})];
 }
 
 /** An instance that was placed after the change has fetched the new value. An older agent fetches none. */

@@ -6,7 +6,7 @@ import type { World } from "../kernel/world.ts";
 import { actorRefusal } from "../operator/decide.ts";
 import { announce } from "./announce.ts";
 import { ReconcileSecret, RemoveSecret, ResealSecret, SetSecret } from "./commands.ts";
-import { SecretForgotten, SecretRemoved, SecretResealed, SecretSet } from "./events.ts";
+import { SecretAnnounced, SecretForgotten, SecretRemoved, SecretResealed, SecretSet } from "./events.ts";
 import { usersOf, type SecretGrant } from "./grants.ts";
 import { ownerOf } from "./names.ts";
 import { dueOf, ownerKey, sealedAt, secrets } from "./state.ts";
@@ -50,7 +50,10 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
   ReconcileSecret.decidedBy((world, { id }, { at }) => {
     const secret = world.get(secrets, id);
     if (secret === undefined || at < (dueOf(secret.row) ?? Infinity)) return { events: [] };
-    return { events: secret.row.sealed === null ? [SecretForgotten.of(id, {})] : announce(world, secret) };
+    const { sealed, changes, untoldAfter } = secret.row;
+    if (sealed === null) return { events: [SecretForgotten.of(id, {})] };
+    const told = (progress: object) => SecretAnnounced.of(id, { revision: changes[0].revision, ...progress });
+    return { events: announce(world, id, { at: changes[0].at, untoldAfter }, told) };
   }),
 ];
 

@@ -22,7 +22,7 @@ export interface SecretRow {
 
 const changesMax = 50;
 /** A key and its certificate, set one after the other, reach a workload together. */
-const settleMs = 1_000;
+export const settleMs = 1_000;
 const removedKeptMs = 90 * 86_400_000;
 
 /** The key of the indexes `owner` and `removed`. */

@@ -30,6 +30,13 @@ export const secretPathsOf = (template: Template, tenant: string | null | undefi
   ...new Set(referencesOf(template, tenant).map(({ path }) => path)),
 ];
 
+/** Without those of which it names only fixed versions. */
+export const newestPathsOf = (template: Template, tenant: string | null | undefined): readonly string[] =>
+  newestPathsIn(referencesOf(template, tenant));
+
+export const newestPathsIn = (references: readonly SecretReference[]): readonly string[] =>
+  references.flatMap(({ path, version }) => (version === undefined ? path : []));
+
 /** `path@version#field`. */
 export const referenceText = ({ path, version, field }: SecretReference): string =>
   `${path}${version === undefined ? "" : `@${version}`}${field === undefined ? "" : `#${field}`}`;

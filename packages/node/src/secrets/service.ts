@@ -3,7 +3,8 @@ import type { Secrets } from "@aether/cloud/provider";
 import { fieldOf } from "@aether/cloud/secrets/secret-field";
 import { theCluster } from "@aether/core/cluster/state";
 import type { SecretReference } from "@aether/core/config/references";
-import type { World } from "@aether/core/kernel/world";
+import type { Stored, World } from "@aether/core/kernel/world";
+import type { SecretStore } from "@aether/core/secret-store/events";
 import { storeFor } from "@aether/core/secret-store/state";
 import { otherOwnersOf, purposeOf, purposes, type FetchedSecret, type Purpose } from "@aether/core/secret/names";
 import { sealedAt } from "@aether/core/secret/state";
@@ -71,6 +72,12 @@ export class MemberSecrets {
     return Promise.all(references.map((reference) => fetch(reference).catch(failed)));
   }
 
+  /** Of a secret that agents get from an outside store. The value is read too, and dropped: that needs no other permission. */
+  readonly versionOf = async (path: string): Promise<string | undefined> => {
+    const store = purposeOf(path) === undefined ? this.#storeForAgents(path) : undefined;
+    return store && (await (await this.stores()).resolve(store, { path }))?.version;
+  };
+
   /** Loaded at the first use. */
   stores(): Promise<OutsideStores> {
     return (this.#stores ??= import("./stores.ts").then(
@@ -85,12 +92,7 @@ export class MemberSecrets {
       throw new SecretFault(`secret ${path} is kept for ${purposes[purpose].receiver}; use another folder`);
     const own = await this.#own(reference, keyring);
     if (own !== undefined) return own;
-    const store = storeFor(this.#p.store.world, path);
-    if (store !== undefined && isClusterFileSecret(this.#configuration(), path))
-      throw new SecretFault(`secret ${path} is refused: the cluster file uses it`);
-    const isTenant = (name: string): boolean => this.#p.store.world.get(tenants, name) !== undefined;
-    if (store !== undefined && store.row.vault === undefined && otherOwnersOf(path).some(isTenant))
-      throw new SecretFault(`secret ${path} is refused: in a cloud's store that name could be another tenant's`);
+    const store = this.#storeForAgents(path);
     const text = store && (await (await this.stores()).read(store, reference));
     if (text !== undefined) return Buffer.from(text);
     throw new SecretFault(
@@ -98,6 +100,17 @@ export class MemberSecrets {
         ? `there is no secret ${path}, in the cluster or in the node's folder secrets; see: aether secret set --help`
         : `secret ${path}@${version}: only Vault and a cloud's store have versions`,
     );
+  }
+
+  #storeForAgents(path: string): Stored<SecretStore> | undefined {
+    const { world } = this.#p.store;
+    const store = storeFor(world, path);
+    if (store === undefined) return undefined;
+    if (isClusterFileSecret(this.#configuration(), path))
+      throw new SecretFault(`secret ${path} is refused: the cluster file uses it`);
+    if (store.row.vault === undefined && otherOwnersOf(path).some((name) => world.get(tenants, name) !== undefined))
+      throw new SecretFault(`secret ${path} is refused: in a cloud's store that name could be another tenant's`);
+    return store;
   }
 
   async #own({ path, version }: SecretReference, keyring = this.keyring): Promise<Buffer | undefined> {

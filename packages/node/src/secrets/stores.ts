@@ -1,5 +1,5 @@
 /** Reads from Vault and from the cloud's store, through the interface that they share. */
-import type { CloudError, Secrets } from "@aether/cloud/provider";
+import type { CloudError, Secrets, SecretValue } from "@aether/cloud/provider";
 import { VaultClient } from "@aether/cloud/secrets/vault";
 import { theCluster } from "@aether/core/cluster/state";
 import type { SecretReference } from "@aether/core/config/references";
@@ -28,14 +28,19 @@ export class OutsideStores {
   }
 
   /** Without a declared store it asks the cloud's. Undefined: there is none. */
-  read(store: Stored<SecretStore> | undefined, reference: SecretReference): Promise<string | undefined> {
-    const read = async (secrets: Secrets): Promise<string> => {
+  async read(store: Stored<SecretStore> | undefined, reference: SecretReference): Promise<string | undefined> {
+    const found = await this.resolve(store, reference);
+    return found && reveal(found.value);
+  }
+
+  resolve(store: Stored<SecretStore> | undefined, reference: SecretReference): Promise<SecretValue | undefined> {
+    const read = async (secrets: Secrets): Promise<SecretValue> => {
       const answer = await runPromise(result(secrets.resolve(reference)), { signal: AbortSignal.timeout(readMs) }).catch(
         () => null,
       );
       if (answer === null)
         throw new SecretFault(`store ${store?.id ?? "of the cloud"} gave no answer in ${readMs / 1_000} s`, true);
-      if (isSuccess(answer)) return reveal(answer.success.value);
+      if (isSuccess(answer)) return answer.success;
       const error = answer.failure;
       const isLasting = lasting.includes(error._tag) || (error._tag === "Auth" && error.kind === "forbidden");
       throw new SecretFault(

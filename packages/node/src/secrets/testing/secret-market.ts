@@ -1,6 +1,6 @@
 import type { Identity } from "@aether/core/kernel/event";
 import { secretController } from "@aether/core/secret/decide";
-import { secrets } from "@aether/core/secret/state";
+import { secretVersion } from "@aether/core/secret-version/secret-version";
 import { memberOf, operator } from "@aether/core/testing/rules-bench";
 import { Market } from "../../auctions/testing/market.ts";
 import { deriveCaKey } from "../../identity/cluster-ca.ts";
@@ -23,9 +23,11 @@ export class SecretMarket extends Market {
   async settle(ms = 1_000): Promise<void> {
     await this.pass(ms);
     for (let rounds = 0; rounds < 10; rounds++) {
-      const due = this.world.due(this.clock.now()).filter(({ noun }) => noun === secrets.name);
-      for (const command of secretController.reconcile(this.world, { changed: new Set(), due, sweep: false }, this.clock.now()))
-        this.try(command, memberOf("n1"));
+      for (const controller of [secretController, secretVersion.controller!]) {
+        const due = this.world.due(this.clock.now()).filter(({ noun }) => controller.watches.includes(noun));
+        for (const command of controller.reconcile(this.world, { changed: new Set(), due, sweep: false }, this.clock.now()))
+          this.try(command, memberOf("n1"));
+      }
     }
     await this.pass();
   }

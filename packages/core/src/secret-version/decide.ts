@@ -1,0 +1,19 @@
+import { announce } from "../secret/announce.ts";
+import { storeToCheck } from "./checked.ts";
+import { ReconcileSecretVersion, RecordSecretVersion } from "./commands.ts";
+import { SecretVersionAnnounced, SecretVersionForgotten, SecretVersionSeen } from "./events.ts";
+import { dueOf, secretVersions } from "./state.ts";
+
+export const secretVersionRules = [
+  RecordSecretVersion.decidedBy((world, { id, version }) => {
+    const isNews = world.get(secretVersions, id)?.row.version !== version && storeToCheck(world, id) !== undefined;
+    return { events: isNews ? [SecretVersionSeen.of(id, { version })] : [] };
+  }),
+  ReconcileSecretVersion.decidedBy((world, { id }, { at }) => {
+    const row = world.get(secretVersions, id)?.row;
+    if (row === undefined) return { events: [] };
+    if (storeToCheck(world, id) === undefined) return { events: [SecretVersionForgotten.of(id, {})] };
+    if (at < (dueOf(row) ?? Infinity)) return { events: [] };
+    return { events: announce(world, id, row, (progress) => SecretVersionAnnounced.of(id, progress)) };
+  }),
+];
