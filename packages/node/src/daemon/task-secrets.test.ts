@@ -8,6 +8,7 @@ import { fileWithSecrets, withSecrets } from "../agent/resources/secrets.ts";
 import { TaskSecrets } from "../agent/resources/task-secrets.ts";
 import { runPath } from "../agent/runtime/launcher.ts";
 import { dataDirOf, taskOf } from "../agent/runtime/testing/task.ts";
+import type { SecretOutage } from "../agent/work/ports.ts";
 import { agentFolder } from "../configuration/agent-folder.ts";
 
 const text = "${secrets:cert} ${secrets:key}";
@@ -17,23 +18,25 @@ function box(template: Parameters<typeof taskOf>[0] = {}) {
   const task = taskOf({ environment: { A: text }, ...template }, { tenant: "shop" });
   const reboot = (): void => rmSync(runPath(task), { recursive: true, force: true });
   onTestFinished(() => (reboot(), rmSync(dataDirOf(task), { recursive: true })));
+  const [outages, warnings] = [new Array<SecretOutage | null>(), new Array<string>()];
   /** Each start is that of a new agent process. */
   async function start(cert: string | FetchedSecret, key = cert): Promise<string> {
     const answerOf = (reference: string) => {
       const answer = { "tenants/shop/cert": cert, "tenants/shop/key": key }[reference]!;
       return typeof answer === "string" ? { value: btoa(answer) } : answer;
     };
-    const log = { info: () => undefined, warn: () => undefined };
+    const log = { info: () => undefined, warn: (event: string) => void warnings.push(event) };
     const secrets = new TaskSecrets({
       folder: agentFolder(dataDirOf(task)),
       key: "key",
       log,
       fetchSecrets: async (all) => all.map(answerOf),
     });
-    if ((await secrets.fetch(task))?.hasCopy === false) return "waits";
+    outages.push(await secrets.fetch(task));
+    if (outages.at(-1)?.hasCopy === false) return "waits";
     return withSecrets(text, task.tenant, (await secrets.of(task)).read);
   }
-  return { task, start, reboot };
+  return { task, start, reboot, outages, warnings };
 }
 
 it("the copy outlasts the agent but not the boot, and never mixes old and new", async () => {
@@ -53,11 +56,19 @@ it("a removed secret fails the next start, unless the task stays; then the copy 
   expect([await staying.start(away), await staying.start("c1", gone)]).toEqual(["c1 k1", "c1 k1"]);
 });
 
-it("the node's file comes first", async () => {
-  const { task, start } = box();
+it("a secret that has lost its field holds back an ordered restart, which would stop what cannot start again", async () => {
+  const { start, outages } = box();
+  await start("c1", "k1");
+  await expect(start("c2", { fault: "no such field", isOutage: false })).rejects.toThrow("no such field");
+  expect(outages).toEqual([null, { why: "no such field", hasCopy: true }]);
+});
+
+it("the node's file comes first, and the log says when it hides another value", async () => {
+  const { task, start, warnings } = box();
   mkdirSync(join(dataDirOf(task), "secrets/tenants/shop"), { recursive: true });
   writeFileSync(join(dataDirOf(task), "secrets/tenants/shop/key"), "local\n");
-  expect(await start("c1", away)).toBe("c1 local");
+  for (const key of [away, "local"]) expect([await start("c1", key), warnings]).toEqual(["c1 local", []]);
+  expect([await start("c1", "k1"), warnings]).toEqual(["c1 local", ["secret-hidden"]]);
 });
 
 it("a text gets the value without its last line break; a file of just the reference gets every byte", () => {

@@ -55,7 +55,7 @@ function referenceIn(inner: string, tenant: string | null): SecretReference {
   return { ...reference, path: inTenant(reference.path, tenant) };
 }
 
-function textOf(reference: SecretReference, value: string | Buffer): string {
+export function textOf(reference: SecretReference, value: string | Buffer): string {
   if (typeof value === "string") {
     const { text, faults } = replaceReferences(`\${secrets:${referenceText(reference)}}`, { env: {}, readSecret: () => value });
     if (faults[0] !== undefined) throw new Error(faults[0].message);

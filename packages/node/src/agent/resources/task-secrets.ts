@@ -9,7 +9,7 @@ import type { SecretOutage } from "../work/ports.ts";
 import { reasonOf } from "../work/record.ts";
 import { isOutage, type FetchSecrets } from "./fetch-secrets.ts";
 import { SecretCopies, type Copy } from "./secret-copies.ts";
-import { hasSecretFile, secretsIn, type SecretOf } from "./secrets.ts";
+import { hasSecretFile, secretsIn, textOf, type SecretOf } from "./secrets.ts";
 
 export interface SecretSources extends Pick<AgentPorts, "log"> {
   readonly folder: AgentFolder;
@@ -40,12 +40,15 @@ export class TaskSecrets {
 
   async fetch(task: Task): Promise<SecretOutage | null> {
     const { folder, fetchSecrets } = this.#s;
-    const absent = referencesOf(task.template, task.tenant).filter((reference) => !hasSecretFile(folder.path, reference));
-    const wanted = [...new Map(absent.map((reference) => [fetchedKey(reference), reference])).values()];
-    if (wanted.length === 0 || fetchSecrets === undefined) return null;
+    if (fetchSecrets === undefined) return null;
+    const all = new Map(referencesOf(task.template, task.tenant).map((reference) => [fetchedKey(reference), reference]));
+    const { here, wanted = [] } = Object.groupBy(all.values(), (one) => (hasSecretFile(folder.path, one) ? "here" : "wanted"));
+    // A start waits for no member that it does not need.
+    if (here !== undefined) this.#warnOfHidden(task, here, fetchSecrets).catch(() => undefined);
+    if (wanted.length === 0) return null;
     const [kept, answers] = await Promise.all([this.#keptOf(task), fetchSecrets(wanted.map(referenceText))]);
     const outage = answers.find(isOutage);
-    const hasCopy = wanted.every((reference) => kept.values.has(fetchedKey(reference)) || kept.values.has(reference.path));
+    const isKept = (reference: SecretReference) => kept.values.has(fetchedKey(reference)) || kept.values.has(reference.path);
     kept.faults.clear();
     for (const [at, reference] of wanted.entries()) {
       // All or nothing, so that a new certificate never meets its old key.
@@ -56,7 +59,9 @@ export class TaskSecrets {
       if ("fault" in answer && !answer.isOutage && task.template.stay !== true) kept.values.delete(key);
     }
     await this.#save(task, kept);
-    return outage === undefined ? null : { why: outage.fault, hasCopy };
+    const lacking = wanted.find((reference) => !isKept(reference));
+    if (outage !== undefined) return { why: outage.fault, hasCopy: lacking === undefined };
+    return lacking === undefined ? null : { why: kept.faults.get(fetchedKey(lacking)) ?? "", hasCopy: true };
   }
 
   /** `seal` stores what was read. It never rejects: a full disk must not prevent a start. */
@@ -89,6 +94,21 @@ export class TaskSecrets {
 
   forget(id: string): void {
     this.#kept.delete(id);
+  }
+
+  async #warnOfHidden(task: Task, references: readonly SecretReference[], fetchSecrets: FetchSecrets): Promise<void> {
+    const answers = await fetchSecrets(references.map(referenceText));
+    for (const [at, reference] of references.entries()) {
+      const answer = answers[at];
+      if (answer === undefined || !("value" in answer)) continue;
+      const own = textOf(reference, secretsIn(this.#s.folder.path)(reference.path));
+      if (own !== textOf(reference, Buffer.from(answer.value, "base64")))
+        this.#warn(
+          "secret-hidden",
+          task,
+          `the node's file secrets/${reference.path} hides another value of the cluster; delete it`,
+        );
+    }
   }
 
   #keptOf(task: Task): Promise<Kept> {

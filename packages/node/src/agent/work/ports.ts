@@ -30,7 +30,7 @@ export interface TaskRecord {
   readonly owesSignal?: boolean;
 }
 
-/** The source of a task's secrets cannot be asked now. `hasCopy`: the task can start with the values that it had last. */
+/** A task's newest secrets cannot be had. `hasCopy`: a start need not wait; it takes the values that it had last, or fails for one that is gone. */
 export interface SecretOutage {
   readonly why: string;
   readonly hasCopy: boolean;
