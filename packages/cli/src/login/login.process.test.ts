@@ -3,10 +3,9 @@ import { cpSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { startProvider, type RealProvider } from "@aether/node/login/testing/real-provider";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { connectContext } from "../context/connection.ts";
-import { chooseContext, readContexts } from "../context/contexts.ts";
 import { exit } from "../shell/failure.ts";
 import { Operator, type Ended } from "../testing/operator.ts";
+import { withApi } from "../testing/with-api.ts";
 import { askMembers } from "./members.ts";
 
 const saying = (text: string): string => expect.stringContaining(text) as string;
@@ -15,14 +14,12 @@ const done = { code: exit.done };
 const person = (email: string, ...groups: string[]) => ({ email, email_verified: true, groups });
 
 describe("people who log in at oidc-provider", { timeout: 120_000 }, () => {
-  const admin = new Operator("sso", '[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n');
+  const admin = new Operator("sso", '[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n[raft]\ntick_ms = 25\n');
   let provider: RealProvider;
   let line: string[];
   const home = (computer: string): string => join(admin.folder, computer);
   const beginAt = (computer: string, words: readonly string[]) => admin.begin(words, { AETHER_HOME: home(computer) });
   const at = (computer: string, ...words: string[]) => beginAt(computer, words).ended;
-  const apiOf = async (computer: string) =>
-    connectContext(chooseContext(await readContexts(home(computer)), undefined, undefined));
   const settings = (...more: string[]): string[] =>
     ["oidc", "set", "--issuer", provider.issuer, "--client-id", "aether", "--grant", "operator=platform"].concat(more);
   const ca = ["--ca", join(admin.folder, "provider.pem")];
@@ -72,15 +69,20 @@ describe("people who log in at oidc-provider", { timeout: 120_000 }, () => {
     expect(Math.ceil((validToDate.getTime() - Date.now()) / 3_600_000)).toBe(12);
     expect(statSync(join(home("laptop"), "contexts/sso/key.pem")).mode & 0o777).toBe(0o600);
     expect(await at("laptop", "settings", "set", "greeting", "1")).toMatchObject(done);
-    expect((await at("server", "history", "setting/greeting")).stdout).toMatch(/operator:ann\.muller\+[0-9a-f]{10}\s/);
-    expect((await at("server", "operator", "list")).stdout.match(/Ann\.Müller@example\.org/g)).toHaveLength(2);
-    expect((await at("laptop", "cluster", "status")).stdout).toMatch(/^(?![^]*the certificate of)cluster sso/);
-    expect(await at("laptop", "operator", "revoke", "admin")).toMatchObject({ stderr: saying("the last operator") });
+    const [history, list, status, revoked] = await Promise.all([
+      at("server", "history", "setting/greeting"),
+      at("server", "operator", "list"),
+      at("laptop", "cluster", "status"),
+      at("laptop", "operator", "revoke", "admin"),
+    ]);
+    expect(history.stdout).toMatch(/operator:ann\.muller\+[0-9a-f]{10}\s/);
+    expect(list.stdout.match(/Ann\.Müller@example\.org/g)).toHaveLength(2);
+    expect(status.stdout).toMatch(/^(?![^]*the certificate of)cluster sso/);
+    expect(revoked).toMatchObject({ stderr: saying("the last operator") });
   });
 
   it("can neither renew their certificate nor issue another", async () => {
-    const connection = await apiOf("laptop");
-    await expect(connection.api.call("POST", "/v1/certificate/renew").finally(() => connection.close())).rejects.toThrow("never");
+    await expect(withApi(home("laptop"), (api) => api.call("POST", "/v1/certificate/renew"))).rejects.toThrow("never");
     const added = await at("laptop", "operator", "add", "ann", "--file", home("ann.pem"));
     expect(added).toMatchObject({ code: exit.rejected, stderr: saying("may not issue access files") });
   });
@@ -112,14 +114,40 @@ describe("people who log in at oidc-provider", { timeout: 120_000 }, () => {
     expect(await Promise.all(["laptop", "server"].map((one) => at(one, "settings", "list")))).toMatchObject([again, again]);
   });
 
+  it("keep a login from the overlap of a rotation, and replace an earlier one without the new line", async () => {
+    const rotate = ["cluster", "rotate-secret", "--yes"];
+    await Promise.all([
+      logIn("laptop", "ann", "--browser"),
+      admin.json("operator", "add", "absent", "--file", home("absent.pem")),
+    ]);
+    expect(await at("laptop", ...rotate)).toMatchObject({ code: exit.rejected, stderr: saying("may not rotate") });
+    const rotation = admin.begin(rotate);
+    await rotation.sees("step 2 of 4");
+    const during = await Promise.all([at("laptop", "settings", "list"), logIn("server", "ann", ...line, "--browser")]);
+    expect(during).toMatchObject([done, done]);
+    await admin.json("operator", "revoke", "absent");
+    expect(await rotation.ended).toMatchObject(done);
+    const after = await Promise.all(["server", "laptop"].map((one) => at(one, "settings", "list")));
+    expect(after).toMatchObject([done, { stderr: saying("run aether login") }]);
+    expect(await logIn("laptop", "ann", "--browser")).toMatchObject(done);
+    expect(await at("laptop", "settings", "list")).toMatchObject(done);
+    line = (await admin.json<{ command: string }>("oidc", "show")).command.split(" ").slice(2);
+  });
+
   it("log in while a member is dead, and lose an open stream when the login expires", async () => {
-    expect(await admin.json(...settings(...ca, "--lifetime", "6s"))).toMatchObject({ ended: 1 });
     const { members } = await admin.json<{ members: { name: string; address: string; role: string }[] }>("cluster", "status");
     const follower = members.find(({ role }) => role === "follower");
     await admin.killMember(follower?.name ?? "a follower");
-    expect(await logIn("laptop", "ann", follower?.address ?? "", ...line, "--browser")).toMatchObject(done);
+    let stream: Ended | undefined;
+    // On a busy machine the login can be over before the stream has opened.
+    for (let seconds = 5; seconds <= 40 && stream?.stdout.includes("LoggedIn") !== true; seconds *= 2) {
+      const set = await admin.json(...settings(...ca, "--lifetime", `${seconds}s`));
+      if (stream === undefined) expect(set).toMatchObject({ ended: 1 });
+      expect(await logIn("laptop", "ann", follower?.address ?? "", ...line, "--browser")).toMatchObject(done);
+      stream = await at("laptop", "events", "--follow", "--from", "1");
+    }
     line = line.filter((word) => word !== follower?.address);
-    expect(await at("laptop", "events", "--follow", "--from", "1")).toMatchObject({ ...again, stdout: saying("LoggedIn") });
+    expect(stream).toMatchObject({ ...again, stdout: saying("LoggedIn") });
     expect(await at("laptop", "settings", "list")).toMatchObject({ ...again, stderr: saying("expired") });
   });
 

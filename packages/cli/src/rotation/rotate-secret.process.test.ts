@@ -4,13 +4,14 @@ import { globSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type TLSSocket } from "node:tls";
 import { afterAll, describe, expect, it } from "vitest";
-import type { RotationShown } from "@aether/core/rotation/routes";
 import { caPin, casIn } from "@aether/node/identity/ca-bundle";
 import type { SettingsAnswer } from "../context/api.ts";
 import { Operator, type Running } from "../testing/operator.ts";
 import { previousFixture } from "../testing/release-fixtures.ts";
 import { installRelease } from "../testing/releases.ts";
 import { lostWrites, startStream, type StreamOfWrites } from "../testing/stream-of-writes.ts";
+import { withApi } from "../testing/with-api.ts";
+import { readRotation } from "./read.ts";
 
 const start = readFileSync(join(import.meta.dirname, "../../../../fixtures/clusters/start.toml"), "utf8");
 const patiently = { timeout: 60_000, interval: 200 };
@@ -30,7 +31,7 @@ describe("aether cluster rotate-secret", { timeout: 200_000 }, () => {
     await aether("operator", "add", person, "--file", at(`${person}.pem`));
     expect(await as(person, "context", "import", at(`${person}.pem`))).toMatchObject({ code: 0 });
   }
-  const rotation = async () => (await operator.json<{ rotation: RotationShown }>(...rotate, "--status")).rotation;
+  const rotation = async () => (await withApi(operator.home, readRotation)) ?? expect.unreachable();
   const leader = async () => (await operator.json<{ leader: string }>("cluster", "status")).leader;
   /** With bootstrap's operator as it was before. It believes any server, so that only the member can refuse. */
   function dialWithOld(): TLSSocket {
@@ -86,10 +87,17 @@ describe("aether cluster rotate-secret", { timeout: 200_000 }, () => {
     await operator.killMember(await leader());
     await aether("cluster", "start");
     await Promise.all([invite("carol"), aether("cluster", "scale", "--agents", "1")]);
-    for (const person of ["alice", "carol"]) expect(await as(person, "workload", "list")).toMatchObject({ code: 0 });
+    expect(await Promise.all(["alice", "carol"].map((person) => as(person, "workload", "list")))).toMatchObject([
+      { code: 0 },
+      { code: 0 },
+    ]);
     await expect.poll(async () => (await rotation()).holders.first.map(({ name }) => name), patiently).toEqual(["bob"]);
-    const [status, aborted] = await Promise.all([aether("cluster", "status"), operator.run(...rotate, "--abort")]);
-    expect(status).toContain("waiting for person bob");
+    const [aborted, ...statuses] = await Promise.all([
+      operator.run(...rotate, "--abort"),
+      aether("cluster", "status"),
+      aether(...rotate, "--status"),
+    ]);
+    for (const status of statuses) expect(status).toContain("waiting for person bob");
     expect(aborted).toMatchObject({ code: 4, stderr: expect.stringContaining("cannot be aborted") });
   });
 

@@ -1,7 +1,7 @@
 /** What can be asked about a rotation of the cluster secret. */
 import { defineCommand } from "../kernel/define.ts";
 import { Index, matching } from "../kernel/fields.ts";
-import { PhaseName, receiptFields, startFields } from "./events.ts";
+import { Ca, PhaseName, receiptFields, startFields } from "./events.ts";
 
 const id = matching(/^current$/, '"current"');
 
@@ -21,6 +21,14 @@ export const AdvanceRotation = defineCommand({
 
 /** Refused: `conflict` (the new CA signs already). */
 export const AbortRotation = defineCommand({ type: "AbortRotation", roles: ["operator"], id, fields: {} });
+
+/** From a member that has the key of the CA `pin` and no other. Does nothing unless `isBeyondReach`. */
+export const AbandonRotation = defineCommand({
+  type: "AbandonRotation",
+  roles: ["member"],
+  id,
+  fields: { number: Index, pin: Ca.fields.pin },
+});
 
 export const RecordRotationReceipt = defineCommand({
   type: "RecordRotationReceipt",

@@ -7,7 +7,14 @@ import { ClusterRecovered } from "../cluster/events.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import { SecretRemoved, SecretSet } from "../secret/events.ts";
 import { clusterId, memberOf, operator, readyCluster, type RulesBench } from "../testing/rules-bench.ts";
-import { AbortRotation, AdvanceRotation, EndRotationOverlap, RecordRotationReceipt, StartRotation } from "./commands.ts";
+import {
+  AbandonRotation,
+  AbortRotation,
+  AdvanceRotation,
+  EndRotationOverlap,
+  RecordRotationReceipt,
+  StartRotation,
+} from "./commands.ts";
 import { rotationController } from "./controller.ts";
 import { holdersOf } from "./holders.ts";
 import { lastRotation, type RotationRow } from "./state.ts";
@@ -108,6 +115,30 @@ describe("a rotation of the cluster secret", () => {
     const facts = { from: "n1", oldClusterId: clusterId, clusterId: "f".repeat(32), member: 4, chain: "0".repeat(64) };
     happen(ClusterRecovered.of("home", { ...facts, upTo: bench.world.index }));
     expect([step(...members), holders()]).toEqual(["reissuing", ["person:ops", "agent:a1"]]);
+  });
+
+  it("is neither started nor finished by a login, which could leave no operator with an access file", () => {
+    const ann = { name: "ann+3f9a1c2b7d", role: "operator" } as const;
+    expect([cluster().bench.outcome(start(1, 2), ann), inOverlap().bench.outcome(finish, ann)]).toEqual([
+      "forbidden",
+      "forbidden",
+    ]);
+  });
+
+  it.each([
+    ["reissuing", 3, "aborted"],
+    ["switching", 1, "aborted"],
+    ["reissuing", 1, "reissuing"],
+    ["switching", 2, "switching"],
+  ] as const)("in %s, recovered with nothing but CA %i, is %s", (phase, own, after) => {
+    const { step, row, happen, bench } = inOverlap();
+    if (phase === "switching") step("agent:a1", "person:ops", "person:alice");
+    const abandon = AbandonRotation.of("current", { number: 1, pin: ca(own).pin });
+    expect(bench.outcome(abandon, leader)).toEqual([]);
+    const facts = { from: "n1", oldClusterId: clusterId, clusterId: "f".repeat(32), member: 4, chain: "0".repeat(64) };
+    happen(ClusterRecovered.of("home", { ...facts, upTo: bench.world.index }));
+    bench.try(abandon, leader);
+    expect([row().phase, bench.outcome(start(own, 4))]).toEqual([after, after === "aborted" ? ["RotationStarted"] : "conflict"]);
   });
 
   it("can be aborted until the new CA signs, and runs alone", () => {

@@ -1,11 +1,12 @@
 /** The rules of a rotation: it advances on receipts alone. */
+import { theCluster } from "../cluster/state.ts";
 import { reject, type DecideContext, type Decision } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
-import { actorRefusal } from "../operator/decide.ts";
+import { actorRefusal, loginActorRefusal } from "../operator/decide.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { holdersOf, isHeld } from "./holders.ts";
-import { hasReceipt, lastRotation, overlapUntil, runningRotation } from "./state.ts";
+import { hasReceipt, isBeyondReach, lastRotation, overlapUntil, runningRotation } from "./state.ts";
 import { rotationTransitions } from "./transitions.ts";
 
 const nothing: Decision = { events: [] };
@@ -19,17 +20,18 @@ function decideStart(world: World, command: typeof commands.StartRotation.Type, 
   if (running !== undefined) return reject("conflict", `${running.by} is rotating to another secret`, statusHint);
   if ([previous, ...(lastRotation(world)?.retired ?? [])].some(({ pin }) => pin === next.pin))
     return reject("conflict", "the cluster has, or once had, this secret", "give another one, or none to have one generated");
-  return (
-    actorRefusal(world, context) ?? { events: [events.RotationStarted.of(id, { previous, previousKeyId, next, overlapMs })] }
-  );
+  // Only the person in `by` is sure to keep access, and a login is not moved to the new CA.
+  const refusal = actorRefusal(world, context) ?? loginActorRefusal(context, "rotate the cluster secret");
+  return refusal ?? { events: [events.RotationStarted.of(id, { previous, previousKeyId, next, overlapMs })] };
 }
 
-function decideEndOverlap(world: World, { id }: typeof commands.EndRotationOverlap.Type, { actor, at }: DecideContext): Decision {
+function decideEndOverlap(world: World, { id }: typeof commands.EndRotationOverlap.Type, context: DecideContext): Decision {
+  const { actor, at } = context;
   const row = runningRotation(world);
   const ended = { events: [events.RotationOverlapEnded.of(id, {})] };
   if (actor.role === "member") return row !== undefined && at >= (overlapUntil(row) ?? Infinity) ? ended : nothing;
   if (row === undefined) return noneRuns;
-  return row.overlapEnded && row.by === actor.name ? nothing : ended;
+  return loginActorRefusal(context, "end the overlap") ?? (row.overlapEnded && row.by === actor.name ? nothing : ended);
 }
 
 function decideAdvance(world: World, command: typeof commands.AdvanceRotation.Type, { at }: DecideContext): Decision {
@@ -50,6 +52,15 @@ function decideAbort(world: World, { id }: typeof commands.AbortRotation.Type): 
   return reject("conflict", "the rotation cannot be aborted any more: the new CA signs certificates already", hint);
 }
 
+/** Only for the one member of a recovered cluster: any other may yet be given the key. */
+function decideAbandon(world: World, { id, number, pin }: typeof commands.AbandonRotation.Type): Decision {
+  const [row, cluster] = [runningRotation(world), theCluster(world)?.row];
+  const isAlone = cluster?.recoveries !== undefined && cluster.size === 1;
+  return isAlone && row?.number === number && isBeyondReach(row, pin)
+    ? { events: [events.RotationAbandoned.of(id, {})] }
+    : nothing;
+}
+
 /** A late receipt changes nothing. */
 function decideReceipt(world: World, command: typeof commands.RecordRotationReceipt.Type): Decision {
   const { id, number, phase, incarnation } = command;
@@ -64,6 +75,7 @@ export const rotationRules = [
   commands.EndRotationOverlap.decidedBy(decideEndOverlap),
   commands.AdvanceRotation.decidedBy(decideAdvance),
   commands.AbortRotation.decidedBy(decideAbort),
+  commands.AbandonRotation.decidedBy(decideAbandon),
 ];
 
 export const receiptRules = [commands.RecordRotationReceipt.decidedBy(decideReceipt)];

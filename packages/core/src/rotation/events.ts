@@ -30,7 +30,10 @@ export const RotationAdvanced = defineEvent({
 
 export const RotationAborted = defineEvent({ type: "RotationAborted", v: 1, level: 4, fields: {} });
 
-export const rotationEvents = [RotationStarted, RotationOverlapEnded, RotationAdvanced, RotationAborted];
+/** Ends it as `aborted` in any phase: a recovery has left no member that could go on with it. */
+export const RotationAbandoned = defineEvent({ type: "RotationAbandoned", v: 1, level: 4, fields: {} });
+
+export const rotationEvents = [RotationStarted, RotationOverlapEnded, RotationAdvanced, RotationAborted, RotationAbandoned];
 export type RotationEvent = EventOf<(typeof rotationEvents)[number]>;
 
 /** A member has done what the phase asks; an agent or a person has connected with a certificate of the new CA. */

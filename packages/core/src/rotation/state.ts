@@ -3,7 +3,7 @@ import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Table, World } from "../kernel/world.ts";
 import { recoveredAt } from "../operator/view.ts";
 import type { Ca, RotationEvent, RotationReceiptRecorded } from "./events.ts";
-import { isRunning, rotationTransitions, type Phase } from "./transitions.ts";
+import { duties, isRunning, rotationTransitions, type Phase } from "./transitions.ts";
 
 export type CaRecord = typeof Ca.Type;
 
@@ -31,6 +31,10 @@ export const retiredMax = 100;
 /** When the overlap ends by itself; null before and after it. */
 export const overlapUntil = (row: RotationRow): number | null =>
   row.phase === "reissuing" && !row.overlapEnded ? row.since + row.overlapMs : null;
+
+/** Whether a member that has only the CA `pin` cannot go on. Until members switch, `--resume` can give the new secret to one of the old CA. */
+export const isBeyondReach = (row: RotationRow, pin: string): boolean =>
+  isRunning(row.phase) && pin !== row.next.pin && (pin !== row.previous.pin || duties[row.phase].shows === "next");
 
 export const rotations: Table<RotationRow> = { name: "rotation", due: overlapUntil };
 
@@ -65,6 +69,8 @@ export function evolveRotation(row: RotationRow | undefined, event: RotationEven
     case "RotationAborted":
       if (abort === undefined) throw new Error(`a rotation that is ${row.phase} cannot be aborted`);
       return { ...row, phase: abort, since: at };
+    case "RotationAbandoned":
+      return { ...row, phase: "aborted", since: at };
     default:
       throw foreignEvent("rotation", event);
   }

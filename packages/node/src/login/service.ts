@@ -22,7 +22,7 @@ import { discover, LoginRefused, objectOf, type Discovery } from "./provider-cli
 
 export interface LoginParts extends OperationDeps {
   readonly cluster: { readonly id: string; readonly name: string };
-  readonly tls: { readonly ca: string; authority(): Promise<ClusterCa> };
+  readonly tls: { authority(): Promise<ClusterCa> };
   readonly onRefused: (what: string, identity: string, address: string) => void;
 }
 
@@ -117,7 +117,7 @@ export class LoginService {
     const terms = written.answer as Pick<Session, "name" | "role" | "issue" | "until">;
     const pem = key.export({ type: "spki", format: "pem" }).toString();
     const certificate = await ca.certify({ clusterId: cluster.id, hosts: [], days: 1, ...terms }, pem);
-    return { cluster: cluster.name, account, certificate, ca: tls.ca };
+    return { cluster: cluster.name, account, certificate, ca: ca.trusted ?? ca.certificate };
   }
 
   async #provider(): Promise<[OidcProvider, Discovery]> {

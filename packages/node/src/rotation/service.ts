@@ -5,10 +5,18 @@ import type { TLSSocket } from "node:tls";
 import { members } from "@aether/core/node/state";
 import { isPersonRole } from "@aether/core/operator/person";
 import { operatorOf } from "@aether/core/operator/view";
-import { RecordRotationReceipt } from "@aether/core/rotation/commands";
+import { AbandonRotation, RecordRotationReceipt } from "@aether/core/rotation/commands";
 import { memberHolders } from "@aether/core/rotation/holders";
 import { rotationRoutes } from "@aether/core/rotation/routes";
-import { hasReceipt, holderId, lastRotation, rotationId, rotations, type RotationRow } from "@aether/core/rotation/state";
+import {
+  hasReceipt,
+  holderId,
+  isBeyondReach,
+  lastRotation,
+  rotationId,
+  rotations,
+  type RotationRow,
+} from "@aether/core/rotation/state";
 import { authoritiesHeader, duties, isRunning } from "@aether/core/rotation/transitions";
 import type { EventStore } from "@aether/store/types";
 import type { Gateway } from "../gateway/gateway.ts";
@@ -108,6 +116,7 @@ export class RotationService {
     try {
       const row = await this.follow();
       if (row !== undefined && isRunning(row.phase)) await this.#doDuties(row);
+      if (row === undefined) this.#abandonIfStuck();
       this.#fault = "";
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
@@ -117,6 +126,15 @@ export class RotationService {
     const phase = lastRotation(this.#p.store.world)?.phase;
     if (!this.#stopped && (this.#fault !== "" || (phase !== undefined && isRunning(phase))))
       this.#timer = setTimeout(() => this.wake(), againMs).unref();
+  }
+
+  /** After a recovery with another secret, as on a computer that lacks the cluster's. */
+  #abandonIfStuck(): void {
+    const { store, tls, gateway, node } = this.#p;
+    const [row, pin] = [lastRotation(store.world), caPin(tls.ca)];
+    if (row === undefined || tls.nextKey !== null || !isBeyondReach(row, pin)) return;
+    const command = AbandonRotation.of(rotationId, { number: row.number, pin });
+    this.#send("abandon", () => gateway.settle({ command, actor: { name: node, role: "member" }, request: null }, askMs));
   }
 
   async #doDuties(row: RotationRow): Promise<void> {

@@ -1,4 +1,11 @@
-import { RotationAborted, RotationAdvanced, RotationOverlapEnded, RotationReceiptRecorded, RotationStarted } from "../events.ts";
+import {
+  RotationAbandoned,
+  RotationAborted,
+  RotationAdvanced,
+  RotationOverlapEnded,
+  RotationReceiptRecorded,
+  RotationStarted,
+} from "../events.ts";
 
 const ca = (digit: string) => ({ pin: digit.repeat(32), certificate: `-----BEGIN CERTIFICATE-----\n${digit}\n` });
 
@@ -7,5 +14,6 @@ export const samples = [
   RotationOverlapEnded.of("current", {}),
   RotationAdvanced.of("current", { phase: "switching", leftBehind: { count: 1, ids: ["person:alice"] } }),
   RotationAborted.of("current", {}),
+  RotationAbandoned.of("current", {}),
   RotationReceiptRecorded.of("member:n1", { number: 1, phase: "distributing", incarnation: 1 }),
 ];
