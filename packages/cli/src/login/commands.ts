@@ -44,7 +44,8 @@ export const loginCommands: readonly CommandSpec[] = [
     path: ["oidc", "set"],
     summary: "Let people log in at an OpenID Connect provider",
     about:
-      "Register a public client with the redirect URI http://127.0.0.1/callback first. The command replaces all earlier settings, and ends the logins whose grant is gone.",
+      "Register a public client with the redirect URI http://127.0.0.1/callback first. " +
+      "The command replaces all earlier settings, and ends the logins whose grant is gone.",
     examples: [
       {
         line: "aether oidc set --client-id aether --issuer https://id.example.org --grant operator=platform --grant viewer=staff",

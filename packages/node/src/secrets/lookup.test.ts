@@ -42,7 +42,8 @@ it("a field of a JSON file is taken, and a missing one is named", async () => {
 
 it("a miss names the member, the file and the store's answer", async () => {
   await expect(resolve("bmc/none", { fromStore: () => Promise.reject(new Error("At aws: denied")) })).rejects.toThrow(
-    `member n2 does not have \${secrets:bmc/none}: write it to ${folder}/bmc/none there, and on the other members, or run: aether secret set bmc/none -. At aws: denied`,
+    `member n2 does not have \${secrets:bmc/none}: write it to ${folder}/bmc/none there, and on the other members, ` +
+      "or run: aether secret set bmc/none -. At aws: denied",
   );
 });
 
