@@ -28,6 +28,7 @@ import { power } from "./power/power.ts";
 import { auction, placement, volume, workload } from "./scheduler/nouns.ts";
 import { secretGrants } from "./secret-grants.ts";
 import { secretStore } from "./secret-store/secret-store.ts";
+import { secretVersion } from "./secret-version/secret-version.ts";
 import { secretNoun } from "./secret/secret.ts";
 import { tenant } from "./tenant/tenant.ts";
 import { endpoint, feed } from "./service/nouns.ts";
@@ -68,6 +69,7 @@ const nouns: readonly Noun[] = [
   feed,
   secretNoun(secretGrants),
   secretStore,
+  secretVersion,
   oidc,
   login,
   entrance,

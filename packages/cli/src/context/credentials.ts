@@ -41,6 +41,9 @@ export async function readCredentials(context: Context): Promise<Credentials> {
     },
     key,
     check,
+    ...(loginIdOf(person?.name ?? "") !== undefined && {
+      refusedHint: "the cluster's CA may have been replaced: run aether login",
+    }),
     follow: followRotation(context, () => credentials),
   };
   return credentials;

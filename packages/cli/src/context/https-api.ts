@@ -8,6 +8,8 @@ import { exit, Failure, refused } from "../shell/failure.ts";
 import type { Api, CallOptions, EntryAnswer } from "./api.ts";
 
 export interface Credentials extends TlsMaterial {
+  /** What to do when a handshake fails for a certificate, if it is not what holders of access files do. */
+  readonly refusedHint?: string;
   readonly clusterId: string;
   /** Throws when the certificate is not valid now: a feed may outlive it. */
   readonly check?: () => void;
@@ -50,13 +52,13 @@ export function openHttpsApi(endpoints: readonly string[], credentials: Credenti
     call: async <A>(method: Method, path: string, options = {}) => {
       const answer = await callUntilTaken(client, method, path, options);
       await following;
-      if (!answer.ok) throw failureOf(answer.rejection, "reason" in answer.problem);
+      if (!answer.ok) throw failureOf(answer.rejection, "reason" in answer.problem, credentials);
       return answer.body as A;
     },
     bytes: async (path, options) => {
       const answer = await client.bytes(path, options);
       await following;
-      if (!answer.ok) throw failureOf(answer.rejection, "reason" in answer.problem);
+      if (!answer.ok) throw failureOf(answer.rejection, "reason" in answer.problem, credentials);
       return answer.bytes;
     },
     lines: async ({ onLine, ...call }) => {
@@ -64,7 +66,7 @@ export function openHttpsApi(endpoints: readonly string[], credentials: Credenti
       await following;
       if (ended === null) return;
       credentials.check?.();
-      throw failureOf(ended, ended.reason !== "not_ready");
+      throw failureOf(ended, ended.reason !== "not_ready", credentials);
     },
     close: () => client.close(),
   };
@@ -91,14 +93,14 @@ const isTransient = ({ reason }: Rejection, method: Method): boolean =>
   reason === "overloaded" || (reason === "no_leader" && method !== "GET");
 
 /** When no server has said anything, the hint is what an operator can do about that. */
-function failureOf(rejection: Rejection, fromServer: boolean): Failure {
+function failureOf(rejection: Rejection, fromServer: boolean, { refusedHint }: Credentials): Failure {
   if (fromServer)
     return rejection.reason === "unauthenticated" ? new NoAccess(rejection.message, rejection.hint) : refused(rejection);
   if (isOutOfDate(rejection.message)) return refused({ ...rejection, hint: outOfDateHint });
-  if (isOfOtherCa(rejection.message)) return refused({ ...rejection, hint: otherCaHint });
+  if (isOfOtherCa(rejection.message)) return refused({ ...rejection, hint: refusedHint ?? otherCaHint });
   if (rejection.reason === "unauthenticated" || allHungUp(rejection.message)) {
     const hint = "they listen and hang up: is this context's certificate of this cluster, and still valid? aether context list";
-    return refused({ reason: "unauthenticated", message: rejection.message, hint });
+    return refused({ reason: "unauthenticated", message: rejection.message, hint: refusedHint ?? hint });
   }
   const hint = "aether cluster status shows who is there; aether cluster start brings local members back";
   return refused({ ...rejection, hint });

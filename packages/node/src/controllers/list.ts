@@ -15,8 +15,9 @@ import { replicationController, type ReplicationPorts } from "../replication/con
 import { fromPure, type NodeController } from "../runner/controller.ts";
 import { Runner, type RunnerParts } from "../runner/runner.ts";
 import { volumeJobController } from "../volume-jobs/controller.ts";
-import type { Keyring } from "../secrets/keyring.ts";
 import { resealController } from "../secrets/reseal.ts";
+import type { MemberSecrets } from "../secrets/service.ts";
+import { versionCheckController } from "../secrets/version-check.ts";
 import { handOver } from "./handover.ts";
 import { leaderControllers, type LeaderDutiesOptions } from "./leader-duties.ts";
 import { refusalController, type RefusalControllerParts } from "./refusal-recorder.ts";
@@ -45,7 +46,7 @@ export interface ControllerPorts
   /** The simulator has no load. */
   readonly scaling?: readonly NodeController[];
   /** The simulator has no keys. */
-  readonly secrets?: { readonly keyring: Keyring };
+  readonly secrets?: Pick<MemberSecrets, "keyring" | "versionOf">;
   /** The simulator has no files to copy. */
   readonly copyVolume?: ReplicationPorts["copyVolume"];
 }
@@ -61,7 +62,9 @@ export function startControllers(ports: ControllerPorts): Runner {
     refusalController(p),
     p.liveness,
     ...(p.artifacts ?? []),
-    ...(p.secrets === undefined ? [] : [resealController(p.secrets.keyring)]),
+    ...(p.secrets === undefined
+      ? []
+      : [resealController(p.secrets.keyring), versionCheckController({ versionOf: p.secrets.versionOf, now: p.now })]),
     workloadController(p),
     ...(p.names ?? []),
     ...(p.copyVolume === undefined ? [] : [replicationController({ ...p, copyVolume: p.copyVolume })]),

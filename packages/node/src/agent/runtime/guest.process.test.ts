@@ -13,6 +13,7 @@ const stories: Record<Story, string> = {
   serve: "a container from an archive answers at its port, with no secret in a command line",
   exec: "commands and terminals in it see its variables, limits, files and mounts",
   stop: "it stops on its signal, and leaves only its volume",
+  reload: "a container of another user reads its rewritten secret on a signal",
   oom: "running out of memory is told from a kill after the grace",
   killed: "a container ends with a podman that is killed, and starts again",
   unusedImages: "an exit code waits for the next agent, and an image goes an hour after its last use",

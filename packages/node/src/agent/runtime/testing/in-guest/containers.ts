@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { buffer, text } from "node:stream/consumers";
+import { rewriteFile } from "../../../resources/rewrite-file.ts";
 import { textIn } from "../../../telemetry/reading.ts";
 import { Images } from "../../container/images.ts";
 import { ContainerRuntime } from "../../container/runtime.ts";
@@ -77,6 +78,24 @@ export async function stop(): Promise<void> {
   await containers.remove(web());
   assert.equal(readFileSync("/tmp/volume/file", "utf8"), "kept\n");
   assert.equal(sh("iptables -t nat -S | grep 18080 || :; podman ps -aq; podman secret ls -q"), "");
+}
+
+export async function reload(): Promise<void> {
+  const script = "trap 'echo hup $(cat /key)' HUP; echo start $(cat /key); while :; do sleep 600 & wait $!; done";
+  const task = taskNamed("reloading", { user: "4321", command: ["sh", "-c", script] });
+  const source = `${launcher.runFolder(task)}/file-0`;
+  writeFileSync(source, "planted-first", { mode: 0o400 });
+  await launch(task, { ...noInputs, files: [{ source, path: "/key", mode: 0o400 }] });
+  await untilMatch(() => logOf(task), /start planted-first\n/);
+  await rewriteFile(source, Buffer.from("planted-2"), true);
+  containers.signal(task, "SIGHUP");
+  await untilMatch(() => logOf(task), /hup planted-2\n/);
+  assert.equal(
+    sh("grep -rls planted- /var/lib/containers/storage/overlay-containers /var/lib/containers/storage/libpod || :"),
+    "",
+  );
+  await containers.stop(task, 0);
+  await containers.remove(task);
 }
 
 const hungry = () => taskNamed("hungry", { command: ["sh", "-c", 'echo up; eval "$DO"'] });
