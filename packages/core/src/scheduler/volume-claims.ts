@@ -5,6 +5,7 @@ import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { templateOf } from "../placement/decide.ts";
 import { placements, workloadOf, type Placement } from "../placement/state.ts";
+import { parentOf, restoreOf } from "../volume-job/state.ts";
 import * as events from "../volume/events.ts";
 import { volumes, writerOf, type Volume } from "../volume/state.ts";
 import { entryFor, isOnNodeDisk, isReader, isShared, slotOf, storageKey, volumeIdOf } from "../workload-spec/storage.ts";
@@ -66,6 +67,7 @@ export function claimObstacle(world: World, { workload, slot, spec }: Claimant, 
   // A restore can bring back a spec from before the volume was made anew.
   const mismatch = volume === undefined ? null : storageMismatch(volume, entry);
   if (mismatch !== null) return mismatch;
+  if (isReader(entry) && restoreOf(world, parentOf(id))?.row.volume === id) return `${id} is being restored`;
   if (isReader(entry)) return volume?.row.used === true ? null : `there is no volume ${id} to read yet`;
   if (volume === undefined || writerOf(volume) === workload) return null;
   const writer = writerOf(volume);

@@ -13,6 +13,7 @@ import { accountOf, quotaExcess } from "../scheduler/ledger.ts";
 import { answers, workloadOfVolume } from "../scheduler/replicas.ts";
 import { visibleWorkload } from "../scheduler/visibility.ts";
 import { readerRefusal } from "../scheduler/volume-claims.ts";
+import { specRefusal } from "../tenant/policy.ts";
 import * as commands from "../volume-job/commands.ts";
 import { VolumeJobCancelOrdered, VolumeJobEnded, VolumeJobProgressed, VolumeJobStaged } from "../volume-job/events.ts";
 import { snapshotsMax } from "../volume-job/limits.ts";
@@ -38,7 +39,12 @@ export const volumeJobRules = [
   commands.RequestVolumeJob.decidedBy((world, { id, task }, context) => {
     const workload = visibleWorkload(world, context.actor, workloadOfVolume(world, id));
     if (workload === undefined) return noVolume(id);
-    const refusal = actorRefusal(world, context) ?? taskRefusal(world, workload, id, task);
+    const isForeign = task.kind === "restore" && task.from !== id;
+    const refusal =
+      actorRefusal(world, context) ??
+      // Only who may declare the workload may choose what its volume holds.
+      (isForeign ? specRefusal(world, context.actor, workload.row.spec) : null) ??
+      taskRefusal(world, workload, id, task);
     if (refusal !== null) return refusal;
     const open = world.by(volumeJobs, "instance", parentOf(id));
     if (open.length >= openMax) return reject("too_large", `${openMax} jobs wait already`, `see: aether volume jobs ${id}`);
@@ -95,6 +101,8 @@ function taskRefusal(world: World, workload: Workload, id: string, task: JobTask
   if (workload.row.wanted === "purged") return reject("conflict", `workload ${workload.id} is being purged`);
   if (usesRepository(task) && policyOf(world, id, task).repository === undefined)
     return reject("conflict", `workload ${workload.id} has no repository`, "add repository and password to [backup] in its file");
+  if (replacesData(task) && !isSettled(world))
+    return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
   const readers = replacesData(task) ? readerRefusal(world, [world.get(volumes, id) ?? []].flat()) : null;
   if (readers !== null) return readers;
   if (task.kind === "restore") return restoreRefusal(world, workload, id, task.node);

@@ -1,6 +1,6 @@
 /** The next step for a volume's jobs and schedules that follows from the rows alone (docs/internals/volume-backups.md). */
 import { isProven } from "../fence/state.ts";
-import { currentGeneration, isSettled } from "../generation/state.ts";
+import { currentGeneration, generationId, generations, isSettled } from "../generation/state.ts";
 import { isSameJson } from "../kernel/canonical-json.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
@@ -10,7 +10,7 @@ import { readerRefusal } from "../scheduler/volume-claims.ts";
 import * as jobEvents from "../volume-job/events.ts";
 import type { JobTask } from "../volume-job/shapes.ts";
 import { VolumeBound, VolumeLocated, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
-import { isOpen, usesRepository, volumeJobs, type VolumeJob } from "../volume-job/state.ts";
+import { isOpen, replacesData, usesRepository, volumeJobs, type VolumeJob } from "../volume-job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { nextDueTime } from "../workload-spec/schedule.ts";
 import { workloads } from "../workload/state.ts";
@@ -76,6 +76,9 @@ function nodeFault(world: World, { row: { order, state } }: VolumeJob): string |
 function volumeFault(world: World, { row: { volume, task, requested, order } }: VolumeJob): string | null {
   const [row, workload] = [world.get(volumes, volume)?.row, world.get(workloads, workloadOfVolume(world, volume))?.row];
   if (!isOfWorkload(world, volume, requested.index) || workload?.wanted === "purged") return "its workload is purged";
+  // It may have ended in the entries that were lost, and would now replace what has been written since.
+  if (replacesData(task) && requested.index < (world.get(generations, generationId)?.index ?? 0))
+    return "the cluster was recovered meanwhile; look at the data before you restore again";
   if (order === null && usesRepository(task) && policyOf(world, volume, task).repository === undefined)
     return "its workload has no repository any more";
   if (task.kind === "restore") {

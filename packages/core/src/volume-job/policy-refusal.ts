@@ -5,6 +5,8 @@ import { reject, type Rejection } from "../kernel/command.ts";
 import type { Identity } from "../kernel/event.ts";
 import { tenantOf } from "../kernel/tenancy.ts";
 import type { World } from "../kernel/world.ts";
+import { placements } from "../placement/state.ts";
+import { execRefusal } from "../tenant/policy.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
 import { workloads } from "../workload/state.ts";
 import { VolumeJobRequested } from "./events.ts";
@@ -15,7 +17,12 @@ export function backupPolicyRefusal(world: World, actor: Identity, id: string, {
   const { level } = VolumeJobRequested;
   if ((theCluster(world)?.row.featureLevel ?? 1) < level)
     return reject("feature_level", `[backup] needs feature level ${level}`, "see: aether cluster upgrade --help");
-  if (tenantOf(actor) === undefined || backup.repository === undefined) return null;
+  if (tenantOf(actor) === undefined) return null;
+  // A hook is a shell, also in an instance that still runs what an operator has declared.
+  const live =
+    (backup.before ?? backup.after) ? world.by(placements, "workload", id).filter(({ row }) => row.ended === null) : [];
+  const [shell = null] = live.flatMap(({ row }) => execRefusal(world, actor, row) ?? []);
+  if (shell !== null || backup.repository === undefined) return shell;
   return isSameJson(backup.repository, world.get(workloads, id)?.row.spec.backup?.repository)
     ? null
     : reject(

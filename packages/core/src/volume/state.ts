@@ -172,11 +172,10 @@ function evolveHolders(row: VolumeRow, event: HolderEvent, context: EventContext
   }
 }
 
-/** The node that had the data sets it aside, as after a promotion. */
+/** The node that had the data sets it aside, as after a promotion. `promoted` stays, or its note of that one would be news. */
 const restoredOn = (row: VolumeRow, node: string): VolumeRow =>
-  row.node === node || isShared(row.driver)
-    ? { ...row, node }
-    : { ...row, node, promoted: null, leftovers: leftoversWith(row, row.node, null) };
+  row.node === node || isShared(row.driver) ? { ...row, node } : { ...row, node, leftovers: leftoversWith(row, row.node, null) };
+
 /** The other holder sets its data aside. */
 function reclaimed(row: VolumeRow, { node, epoch }: { node: string; epoch: Epoch }, { index, at }: EventContext): VolumeRow {
   const from = holdersOf(row).find((holder) => holder !== node);

@@ -1,4 +1,6 @@
 /** The leader's side of jobs on volumes: the real rules and controllers, with nodes that report what the test says. */
+import { GenerationBegun, GenerationSettled } from "@aether/core/generation/events";
+import { currentGeneration, generationId } from "@aether/core/generation/state";
 import { operator } from "@aether/core/testing/rules-bench";
 import { jobsOf } from "@aether/core/volume-backup/review";
 import { showCatalog, showJob } from "@aether/core/volume-backup/show";
@@ -57,6 +59,11 @@ async function finishAll(m: Market): Promise<void> {
     const outcomes: Record<string, object> = { backup: made, snapshot: { snapshot, snapshots: [...kept, snapshot.name] } };
     await report(m, job.id, { outcome: outcomes[job.row.task.kind] ?? {} });
   }
+}
+
+function recover(m: Market): () => void {
+  m.apply([GenerationBegun.of(generationId, { generation: 2, clusterId: currentGeneration(m.world)?.clusterId ?? "" })]);
+  return () => m.apply([GenerationSettled.of(generationId, { abandoned: 0 })]);
 }
 
 describe("backups", () => {
@@ -196,6 +203,48 @@ describe("a restore", () => {
     expect(m.world.get(volumes, id)?.row.replica?.copy ?? null).toBeNull();
   });
 
+  it("on another node is not undone by the old node's note of an earlier promotion", async () => {
+    const m = await running({}, { replication: { everyMs: 1_000, maxPauseMs: 5_000, maxLossMs: 3_600_000 } });
+    const fence = (node: string) => m.contact(node, "lost").then(() => m.order("ConfirmFence", node, { because: "unplugged" }));
+    await fence("a1");
+    m.receipt("a2", "ReportVolume", id, { index: m.world.get(volumes, id)?.row.index, leftovers: [], unpacked: true });
+    await m.pass(2_000);
+    const promoted = m.world.get(volumes, id)?.row.promoted?.epoch;
+    await fence("a2");
+    m.join("a3");
+    m.reportAgent("a3", { level: 4 });
+    await report(m, await ask(m, restore), { staged: true });
+    recover(m);
+    m.receipt("a2", "ReportVolume", id, { promoted });
+    expect(m.world.get(volumes, id)?.row.node).toBe("a3");
+  });
+
+  it("does not go on after a recovery, which may have lost its end", async () => {
+    const m = await running();
+    const job = await ask(m, restore);
+    const settle = recover(m);
+    expect(refusal(m, "RequestVolumeJob", id, { task: restore })).toContain("since the recovery");
+    settle();
+    await m.pass();
+    expect(shown(m, job).outcome.fault).toContain("the cluster was recovered");
+    expect(shown(m, await ask(m, restore)).state).toBe("running");
+  });
+
+  it("goes to a volume's new writer, and lets no reader start before its end", async () => {
+    const m = await running();
+    await m.order("StopWorkload", "db");
+    await m.run("pg", { backup: policy }, { volumes: [{ ...plain, from: "db" }] });
+    const job = await ask(m, restore);
+    await m.run("report", {}, { volumes: [{ ...plain, from: "db.0", readOnly: true }] });
+    await report(m, job, { staged: true });
+    expect([shown(m, job).state, m.where("pg"), m.where("report")]).toEqual(["swapping", [], []]);
+    await report(m, job, { outcome: {} });
+    await m.pass(3_000);
+    expect([m.where("pg"), m.where("report")]).toEqual([["a1 running"], ["a1 running"]]);
+    expect(refusal(m, "RequestVolumeJob", id, { task: restore })).toContain("reads volume");
+    expect(shown(m, await ask(m, { kind: "backup" })).state).toBe("running");
+  });
+
   it("binds a volume that is only declared", async () => {
     const m = await running();
     m.box("a1").lacks = m.box("a2").lacks = { process: "not yet" };
@@ -208,23 +257,41 @@ describe("a restore", () => {
   });
 });
 
-it("a tenant's people neither choose a repository nor reach another's", async () => {
-  const [m, deploy] = [await running(), { name: "deploy@shop", role: "operator" } as const];
-  const template = {
-    kind: "container",
-    image: { reference: `registry.example/app@sha256:${"ab".repeat(32)}` },
-    volumes: [{ ...plain, path: "/data" }],
-  } as const;
-  const declare = (backup?: BackupPolicy, actor: typeof operator = deploy) =>
-    refusal(m, "DeclareWorkload", "web", { spec: specOf({ tenant: "shop", ...(backup && { backup }) }, template) }, actor);
-  m.must("SetTenant", "shop", { tenant: { quota: {}, vlan: null } });
-  m.must("AddOperator", deploy.name, { role: "operator" });
-  expect([declare(policy), declare()]).toEqual([expect.stringMatching(/^forbidden/), "ok"]);
-  expect(refusal(m, "RequestVolumeJob", "web.0.data", { task: restore }, deploy)).toBe(
-    "conflict: workload web has no repository",
-  );
-  expect(refusal(m, "CancelVolumeJob", await ask(m, { kind: "backup" }), {}, deploy)).toMatch(/^not_found/);
-  expect([declare(policy, operator), declare({ ...policy, schedule: everyMinute })]).toEqual(["ok", "ok"]);
+describe("a tenant's people", () => {
+  const deploy = { name: "deploy@shop", role: "operator" } as const;
+  const container = { kind: "container", image: { reference: `registry.example/app@sha256:${"ab".repeat(32)}` } } as const;
+  async function shop(): Promise<Market> {
+    const m = await running();
+    m.must("SetTenant", "shop", { tenant: { quota: {}, vlan: null } });
+    m.must("AddOperator", deploy.name, { role: "operator" });
+    return m;
+  }
+  function declare(m: Market, backup?: BackupPolicy, actor: typeof operator = deploy, volume = {}): string {
+    const template = { ...container, volumes: [{ ...plain, path: "/data", ...volume }] };
+    return refusal(m, "DeclareWorkload", "web", { spec: specOf({ tenant: "shop", ...(backup && { backup }) }, template) }, actor);
+  }
+
+  it("neither choose a repository nor reach another's", async () => {
+    const m = await shop();
+    expect([declare(m, policy), declare(m)]).toEqual([expect.stringMatching(/^forbidden/), "ok"]);
+    expect(refusal(m, "RequestVolumeJob", "web.0.data", { task: restore }, deploy)).toBe(
+      "conflict: workload web has no repository",
+    );
+    expect(refusal(m, "CancelVolumeJob", await ask(m, { kind: "backup" }), {}, deploy)).toMatch(/^not_found/);
+    expect([declare(m, policy, operator), declare(m, { ...policy, schedule: everyMinute })]).toEqual(["ok", "ok"]);
+  });
+
+  it("name no location, which could lie in a volume of theirs", async () => {
+    expect(declare(await shop(), undefined, deploy, { location: "/mnt/ssd" })).toMatch(/^forbidden.*location/);
+  });
+
+  it("get neither a hook nor other data into a process that an operator runs for them", async () => {
+    const m = await shop();
+    await m.run("web", { tenant: "shop", backup: policy }, { volumes: [plain] });
+    const restoreFrom = (from: string) => refusal(m, "RequestVolumeJob", "web.0.data", { task: { ...restore, from } }, deploy);
+    expect(declare(m, { ...policy, before: ["true"] })).toMatch(/^forbidden.*the kind process/);
+    expect([restoreFrom("mine.0.data"), restoreFrom("web.0.data")]).toEqual([expect.stringMatching(/^forbidden/), "ok"]);
+  });
 });
 
 it.each([
