@@ -1,12 +1,12 @@
 /** A backup of one volume. What its tags mean is in docs/internals/volume-backups.md. */
-import { opendir, stat } from "node:fs/promises";
 import type { Consistency } from "@aether/core/volume-job/shapes";
 import { noData, type Disk } from "../runtime/disks/content.ts";
 import { FolderContent, isFolder } from "../runtime/disks/folder-content.ts";
+import { runTool } from "../runtime/tool.ts";
 import { betweenHooks } from "./hooks.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
-import { countOf, messageOf, shortId } from "./restic-output.ts";
-import { lacksRepository, ResticError, type Restic } from "./restic.ts";
+import { countOf, messageOf, omissionIn, shortId } from "./restic-output.ts";
+import { isIncomplete, lacksRepository, type Restic } from "./restic.ts";
 import { takeSnapshot } from "./snapshots.ts";
 
 /** No operator's snapshot has a dot. With the same path each time, restic reads only the files that have changed. */
@@ -19,6 +19,8 @@ export async function backUp(job: Job): Promise<void> {
   if (job.isResumed) await forgetAttempts(job, restic);
   const isStopped = job.writer() === undefined;
   if (driver instanceof FolderContent && (isStopped || policy.method !== "snapshot")) {
+    if (!isStopped && job.order.tenant !== null && !job.order.machine && process.getuid?.() !== 0)
+      throw new Error('the live files of a tenant need an agent that runs as root; write method = "snapshot"');
     const stopWatching = isStopped ? job.restartOnWriter() : undefined;
     const disk = await driver.attach(volume, sizeBytes, "folder");
     return betweenHooks(job, (isPrepared) =>
@@ -56,8 +58,9 @@ async function store(job: Job, restic: Restic, disk: Disk, consistency: Consiste
 }
 
 async function upload(job: Job, restic: Restic, disk: Disk, consistency: Consistency): Promise<void> {
-  const { volume, tenant, cluster } = job.order;
-  const { words, call, root } = await sourceOf(disk);
+  const { volume, tenant, cluster, machine } = job.order;
+  const isLive = consistency === "hook" || consistency === "none";
+  const { words, through, root } = await sourceOf(disk, isLive && tenant !== null && !machine ? inFolderWithoutLinks : inFolder);
   const tags = [`cluster=${cluster}`, `job=${job.id}`, `consistency=${consistency}`].flatMap((tag) => ["--tag", tag]);
   let summary = messageOf("");
   const onLine = (line: string): void => {
@@ -66,38 +69,46 @@ async function upload(job: Job, restic: Restic, disk: Disk, consistency: Consist
     else if (message["message_type"] === "status")
       job.say({ step: "backing up", doneBytes: countOf(message["bytes_done"]), totalBytes: countOf(message["total_bytes"]) });
   };
+  const omissions = new Set<ReturnType<typeof omissionIn>>();
+  const onErrorLine = (line: string): void => void omissions.add(omissionIn(line));
+  async function forget(fault: unknown): Promise<never> {
+    await forgetAttempts(job, restic);
+    throw fault;
+  }
   job.say({ step: "backing up" });
   await restic
-    .run(["backup", "--json", "--host", hostOf(volume, tenant), ...tags, ...words], { ...call, onLine })
+    .run(["backup", "--json", "--host", hostOf(volume, tenant), ...tags, ...words], { through, onLine, onErrorLine })
     .catch(async (error: unknown) => {
-      // Exit code 3: it has stored a backup that lacks files. Those that a running program has deleted meanwhile are no loss.
-      if (!(error instanceof ResticError) || error.code !== 3) throw error;
-      const unread = error.errors.split("\n").filter((line) => line.includes('"message_type":"error"'));
-      if (["hook", "none"].includes(consistency) && unread.length > 0 && unread.every(isVanished)) return;
-      await forgetAttempts(job, restic);
-      throw error;
+      if (!isIncomplete(error)) throw error;
+      // Files that a running program has deleted meanwhile are no loss.
+      if (!isLive || !omissions.has("deleted") || omissions.has("unread")) await forget(error);
     });
+  await job.refuseIfMoved().catch(forget);
   const id = shortId(summary["snapshot_id"]);
   if (id === undefined) throw new Error("restic has named no backup");
   const [bytes, addedBytes] = [countOf(summary["total_bytes_processed"]), countOf(summary["data_added"])];
   job.outcome.backup = { id, bytes, addedBytes, consistency, ...(root !== undefined && { root }) };
 }
 
-/** restic 0.14 gives the errno, later releases its text. */
-const isVanished = (line: string): boolean => /"Err":2\b|no such file or directory/.test(line);
+const inFolder = 'cd -- "$0" && exec "$@"';
+/** restic opens files by their paths. An instance that replaces a folder by a link meanwhile would lead it to the node's files. */
+const inFolderWithoutLinks = `exec unshare --mount --propagation slave sh -c '
+  if mount --bind -o nosymfollow -- "$0" "$0" && findmnt -no OPTIONS -T "$0" | grep -q nosymfollow; then ${inFolder}; fi
+  echo "Fatal: the live files of a tenant need Linux 5.10 and util-linux 2.38; write method = \\"snapshot\\"" >&2; exit 1' "$0" "$@"`;
+/** Not a pipe: restic would take the writer's death for the end of the data. */
+const fromFile = 'exec "$@" <"$0"';
 
 /** restic stores neither the owner and mode of ".", nor a folder with nothing in it. */
-async function sourceOf({ type, path }: Disk) {
-  if (type === "device") return { words: ["--stdin", "--stdin-filename", diskFile], call: { input: path } };
-  const [{ uid, gid, mode }, folder] = [await stat(path), await opendir(path)];
-  const isEmpty = (await folder.read().finally(() => void folder.close())) === null;
-  const root = `${uid}:${gid}:${(mode & 0o7777).toString(8)}`;
-  return isEmpty
-    ? {
+async function sourceOf({ type, path }: Disk, enter: string) {
+  if (type === "device") return { words: ["--stdin", "--stdin-filename", diskFile], through: [fromFile, path] as const };
+  const test = ["-maxdepth", "0", "-printf", "%U:%G:%m", "-empty", "-printf", " empty"];
+  const [root = "", empty] = (await runTool("find", [`${path}/`, ...test], { timeout: 30_000 })).split(" ");
+  return empty === undefined
+    ? { words: ["--tag", `root=${root}`, "."], through: [enter, path] as const, root }
+    : {
         words: ["--tag", `root=${root}`, "--tag", "empty=true", "--stdin", "--stdin-filename", "empty"],
-        call: { input: "/proc/version" },
-      }
-    : { words: ["--tag", `root=${root}`, "."], call: { cwd: path }, root };
+        through: [fromFile, "/proc/version"] as const,
+      };
 }
 
 /** So a job leaves at most one backup, and only one that it has reported. */

@@ -2,15 +2,16 @@
 import { EventEmitter, once } from "node:events";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import type { Epoch } from "@aether/core/kernel/view";
 import { faultCharsMax, snapshotNamePattern, snapshotsMax } from "@aether/core/volume-job/limits";
 import type { JobReport, Outcome, Progress } from "@aether/core/volume-job/shapes";
 import type { JobOrder } from "@aether/core/volume-job/view";
-import type { Storage } from "@aether/core/workload-spec/storage";
+import { isShared, type Storage } from "@aether/core/workload-spec/storage";
 import type { AgentFolder } from "../folder.ts";
 import type { AgentPorts } from "../ports.ts";
 import { locateVolume } from "../resources/volumes.ts";
 import type { FetchSecrets } from "../resources/fetch-secrets.ts";
-import { claimEpoch } from "../runtime/disks/epoch-mark.ts";
+import { claimEpoch, refuseOlder } from "../runtime/disks/epoch-mark.ts";
 import { replicaFolder, volumeFolder } from "../runtime/disks/folder.ts";
 import { makeRunFolder, runPath } from "../runtime/launcher.ts";
 import { removeTree } from "../runtime/remove-tree.ts";
@@ -58,6 +59,8 @@ export class JobRunner {
   readonly #changes = new EventEmitter();
   #order: JobOrder;
   #record: JobRecord | null;
+  /** Of the node's view. */
+  #epoch: Epoch = { generation: 0, index: 0 };
   #state: State | null = null;
   #said = { first: performance.now(), last: 0 };
   #isClosed = false;
@@ -71,8 +74,8 @@ export class JobRunner {
   }
 
   /** Also when a task has come or gone. Undefined: the job has left the view. */
-  obey(order: JobOrder | undefined): void {
-    this.#order = order ?? this.#order;
+  obey(order: JobOrder | undefined, epoch: Epoch): void {
+    [this.#order, this.#epoch] = [order ?? this.#order, epoch];
     if (order === undefined || order.cancelling) this.#ending.abort(new Error("it was cancelled"));
     this.#changes.emit("change");
   }
@@ -171,6 +174,7 @@ export class JobRunner {
         this.#changes.on("change", look);
         return () => void this.#changes.off("change", look);
       },
+      refuseIfMoved: () => this.#refuseIfMoved(),
       awaitSwap: () => this.#awaitSwap(signal),
     };
   }
@@ -178,10 +182,20 @@ export class JobRunner {
   async #awaitSwap(signal: AbortSignal): Promise<void> {
     if (this.#order.swap === null) this.#set({ staged: true });
     while (this.#order.swap === null || this.#writer !== undefined) await once(this.#changes, "change", { signal });
-    const { volume, swap } = this.#order;
-    const { place, files } = await locateVolume({ runtimes: this.#p, dataDir: this.#p.folder.path }, volume, this.#order);
+    const { swap } = this.#order;
+    const { place, files } = await this.#locate();
     await claimEpoch(place, swap, files);
     signal.throwIfAborted();
+  }
+
+  async #refuseIfMoved(): Promise<void> {
+    if (!isShared(this.#order.driver)) return;
+    const { place, files } = await this.#locate();
+    await refuseOlder(place, this.#epoch, files);
+  }
+
+  #locate() {
+    return locateVolume({ runtimes: this.#p, dataDir: this.#p.folder.path }, this.#order.volume, this.#order);
   }
 
   get #writer(): Task | undefined {

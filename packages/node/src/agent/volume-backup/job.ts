@@ -29,6 +29,8 @@ export interface Job extends Instances {
   readonly oweHook: (isOwed: boolean) => Promise<void>;
   /** From now until the returned function is called, the start of an instance begins the job anew. */
   readonly restartOnWriter: () => () => void;
+  /** Rejects if a shared volume has had a writer that this node does not know of. */
+  readonly refuseIfMoved: () => Promise<void>;
   /** Reports `staged`, and resolves when the swap is ordered, no task has the volume and its epoch mark is raised. */
   readonly awaitSwap: () => Promise<void>;
 }

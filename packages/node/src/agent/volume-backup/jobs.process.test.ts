@@ -9,16 +9,19 @@ import type { JobOrder } from "@aether/core/volume-job/view";
 import { defaultBackupPolicy, type BackupPolicy } from "@aether/core/workload-spec/backup";
 import { templateOf } from "@aether/core/workload-spec/testing/specs";
 import * as Schema from "effect/Schema";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { AgentFolder } from "../folder.ts";
 import type { AgentDisk } from "../host.ts";
 import { claimEpoch } from "../runtime/disks/epoch-mark.ts";
 import { folderDriver } from "../runtime/disks/folder.ts";
+import { imageIn, Qcow2Driver } from "../runtime/disks/qcow2.ts";
+import { SharedDriver } from "../runtime/disks/shared-folder.ts";
 import { execute } from "../runtime/execution.ts";
 import type { Task } from "../runtime/runtime.ts";
 import { VolumeJobs } from "./jobs.ts";
+import { backsUpAndRestores, orderOf } from "./testing/backup-story.ts";
 import { makeQuickRepository } from "./testing/quick-repository.ts";
-import { canRunS3, canRunSshd, makeSshKey, pathOf, startS3, startSshd } from "./testing/servers.ts";
+import { canMount, canRunS3, canRunSshd, makeSshKey, pathOf, startS3, startSshd } from "./testing/servers.ts";
 
 const [volume, password] = ["db.0.data", "planted-pa55word"];
 const patiently = { timeout: 60_000, interval: 10 };
@@ -51,6 +54,13 @@ class Node {
   read = (path = join(this.data, "file")): string => fs.readFileSync(path, "utf8");
   restic = (...words: string[]): string => execFileSync("restic", words, { env: this.environment, encoding: "utf8" });
   count = (): number => fs.readdirSync(join(this.location, "snapshots")).length;
+
+  /** From now on this script runs in place of restic, which it finds in `$restic`. */
+  wrapRestic(script: string): void {
+    fs.writeFileSync(join(this.folder, "restic"), `#!/bin/sh\nrestic=${pathOf("restic")}\n${script}`, { mode: 0o755 });
+    vi.stubEnv("PATH", `${this.folder}:${process.env["PATH"]}`);
+    onTestFinished(() => void vi.unstubAllEnvs());
+  }
 
   get environment() {
     return {
@@ -98,10 +108,8 @@ class Node {
 
   async begin(task: JobTask, changes: Partial<JobOrder> = {}): Promise<void> {
     if (this.#jobs === undefined) await this.start();
-    const terms = { node: "a1", incarnation: 1, driver: "folder", sizeBytes: 1, machine: false, cluster: "c1" } as const;
-    const rest = { mayInit: false, expired: [], index: 1, swap: null, tenant: null, cancelling: false, at: 0 };
     this.#count += 1;
-    this.order = { ...terms, ...rest, volume, task, policy: this.policy };
+    this.order = orderOf(task, { volume, policy: this.policy });
     this.change(changes);
   }
 
@@ -122,7 +130,7 @@ class Node {
     const backup = await this.backup(changes);
     expect(backup.fault).toBeUndefined();
     this.write("second");
-    expect([await this.restore(backup), this.read()]).toEqual([{}, "first"]);
+    expect([await this.restore(backup, { root: backup.backup?.root ?? "" }), this.read()]).toEqual([{}, "first"]);
   }
 }
 
@@ -167,6 +175,67 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     expect([await node.restore(backup, { machine: true }), node.read(device)]).toEqual([{}, "blocks"]);
     node.driver = folders;
     expect([await node.restore(backup, { machine: true }), node.read(join(node.data, "disk.raw"))]).toEqual([{}, "blocks"]);
+  });
+
+  it.skipIf(pathOf("qemu-img") === undefined)(
+    "a qcow2 image comes back, and a container's link does not become one",
+    async () => {
+      const [node, machine] = [new Node(), { driver: "qcow2", machine: true } as const];
+      const io = (command: string) => execFileSync("qemu-io", ["-c", `${command} 0 512`, imageIn(node.data)]);
+      fs.symlinkSync(join(node.location, "config"), join(node.data, "disk.raw"));
+      const linked = await node.backup();
+      node.driver = new Qcow2Driver(node.driver);
+      execFileSync("qemu-img", ["create", "-f", "qcow2", imageIn(node.data), "8M"]);
+      io("write -P 1");
+      const backup = await node.backup(machine);
+      io("write -P 2");
+      expect((await node.restore(linked, machine)).fault).toContain("symlink");
+      io("read -P 2");
+      expect([await node.restore(backup, machine), await node.driver.listSnapshots(volume)]).toEqual([{}, []]);
+      io("read -P 1");
+    },
+  );
+
+  it("a shared volume comes back, and is not backed up by a node that has missed its move", async () => {
+    const node = new Node();
+    fs.renameSync(join(node.folder, "volumes"), join(node.folder, "aether-volumes"));
+    [node.driver, node.isRunning] = [new SharedDriver(node.folder), false];
+    await backsUpAndRestores(node.driver, "shared");
+    node.wrapRestic('[ $1 != backup ] || { mkdir "$PWD@epoch"; touch "$PWD@epoch/1.2"; }; exec $restic "$@"');
+    expect([(await node.backup({ driver: "shared" })).fault, node.count()]).toEqual([expect.stringContaining("epoch 1.2"), 0]);
+  });
+
+  it.skipIf(!canMount())("a tenant's live files are read through no link, and links are kept", async () => {
+    const node = new Node();
+    node.secrets["tenants/shop/password"] = password;
+    fs.symlinkSync(node.location, join(node.data, "link"));
+    // Like restic, after a folder that it has listed was replaced by a link.
+    node.wrapRestic('[ $1 != backup ] || cat link/config >taken; exec $restic "$@"');
+    expect(await node.restore(await node.backup({ tenant: "shop" }), { tenant: "shop" })).toEqual({});
+    expect([node.read(join(node.data, "taken")), fs.readlinkSync(join(node.data, "link"))]).toEqual(["", node.location]);
+  });
+
+  it.skipIf(!canMount())("a backup may lack files that were deleted meanwhile, but no others, however many", async () => {
+    const node = new Node();
+    fs.writeFileSync(join(node.data, "no such file or directory"), "", { mode: 0 });
+    // As restic 0.14 prints it. Without these capabilities root cannot read that file.
+    const gone = '{"message_type":"error","error":{"Op":"lstat","Path":"y","Err":2},"during":"archival","item":"/v/y"}';
+    node.wrapRestic(`[ $1 = backup ] || exec $restic "$@"
+      setpriv --bounding-set -dac_override,-dac_read_search $restic "$@"; yes '${gone}' | head -900 >&2; exit 3`);
+    expect([(await node.backup()).fault, node.count()]).toEqual([expect.stringContaining("restic backup failed"), 0]);
+    fs.chmodSync(join(node.data, "no such file or directory"), 0o600);
+    expect([(await node.backup()).fault, node.count()]).toEqual([undefined, 1]);
+  });
+
+  it.skipIf(!canMount())("a restore that fills the disk says so, and leaves the old data", async () => {
+    const node = new Node();
+    node.write("x".repeat(100_000));
+    const backup = await node.backup();
+    node.write("second");
+    node.wrapRestic(
+      `exec unshare --mount sh -c '[ $1 != restore ] || mount -t tmpfs -o size=8k none "$4"; exec "$0" "$@"' $restic "$@"`,
+    );
+    expect([(await node.restore(backup)).fault, node.read()]).toEqual([expect.stringContaining("a disk is full"), "second"]);
   });
 
   it("an empty volume comes back empty, with its mode", async () => {

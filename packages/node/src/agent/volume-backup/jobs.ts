@@ -48,7 +48,7 @@ export class VolumeJobs {
     }
     for (const [id, entry] of this.#runners) {
       const order = orderOf(id);
-      entry.runner.obey(order);
+      entry.runner.obey(order, view.epoch);
       if (order !== undefined || entry.isOver) continue;
       entry.isOver = true;
       void entry.done

@@ -46,6 +46,15 @@ export function storedIn(text: string): readonly Stored[] {
 export const consistencyOf = ({ tags }: Stored): Consistency =>
   consistencies.find((each) => each === tags.get("consistency")) ?? "none";
 
+/** Of a line that `backup --json` prints as an error: why the backup lacks a file. Null: it does not, as after a failure to count it. */
+export function omissionIn(line: string): "deleted" | "unread" | null {
+  const { message_type: type, during, error } = messageOf(line);
+  if (type !== "error" || during === "scan") return null;
+  // restic 0.14 gives the errno, later releases its text.
+  const { Err: errno, message } = fieldsOf(error);
+  return errno === 2 || (typeof message === "string" && message.endsWith(": no such file or directory")) ? "deleted" : "unread";
+}
+
 const remedies: readonly (readonly [RegExp, string])[] = [
   [/Host key verification failed/, "the server's key is not `host_key`"],
   [/Permission denied \(/, "the server refuses the user or `ssh_key`"],

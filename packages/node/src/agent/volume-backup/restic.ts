@@ -1,7 +1,6 @@
 /** Runs restic on one repository. Secrets reach it through its environment and a file in memory, and are cut out of its messages. */
 import { spawn } from "node:child_process";
 import { addAbortListener } from "node:events";
-import { closeSync, openSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -9,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Repository } from "@aether/core/workload-spec/backup";
 import { lackOfProgram } from "../runtime/process.ts";
 import { toolEnvironment } from "../runtime/tool.ts";
+import { textIn } from "../telemetry/reading.ts";
 import { faultIn, isLocked, isMissing, storedIn, type Stored } from "./restic-output.ts";
 
 export interface ResticSetting {
@@ -23,15 +23,14 @@ export interface ResticSetting {
 }
 
 export interface Call {
-  readonly cwd?: string;
-  /** The path of what it reads, and the descriptor that it writes to. */
-  readonly input?: string;
-  readonly output?: number;
+  /** A shell script that ends by running restic, which is "$@", and its `$0`. The agent itself opens no path that may hang. */
+  readonly through?: readonly [script: string, path: string];
   readonly onLine?: (line: string) => void;
+  readonly onErrorLine?: (line: string) => void;
   readonly onStart?: (pid: number) => void;
 }
 
-export class ResticError extends Error {
+class ResticError extends Error {
   readonly code: number | null;
   readonly #errors: string;
 
@@ -46,7 +45,10 @@ export class ResticError extends Error {
   }
 }
 
-export const lacksRepository = (error: unknown): boolean => error instanceof ResticError && isMissing(error.errors);
+/** Exit code 3: it has stored a backup that lacks files. Their names are in its errors, and may say anything. */
+export const isIncomplete = (error: unknown): boolean => error instanceof ResticError && error.code === 3;
+const fatalOf = (error: unknown): string => (error instanceof ResticError && !isIncomplete(error) ? error.errors : "");
+export const lacksRepository = (error: unknown): boolean => isMissing(fatalOf(error));
 
 /** restic takes another computer's lock for stale after 30 minutes. */
 const lockedMsMax = 45 * 60_000;
@@ -98,7 +100,7 @@ export class Restic {
       try {
         return await this.#once(words, call);
       } catch (error) {
-        if (!(error instanceof ResticError) || !isLocked(error.errors) || performance.now() > until) throw error;
+        if (!isLocked(fatalOf(error)) || performance.now() > until) throw error;
       }
       await this.#once(["unlock"], {});
       if (tries === 0) continue;
@@ -139,29 +141,31 @@ export class Restic {
     };
     const settings = Object.entries(options).map(([name, value]) => `-o ${name}=${value}`);
     const target = `-l ${user} -p ${port} ${host.replace(/^\[(.*)\]$/, "$1")}`;
-    this.#options.push("--option", `sftp.command=ssh -F /dev/null -i ${key} ${settings.join(" ")} ${target} -s sftp`);
+    this.#options.push(
+      "--option",
+      `sftp.command=ssh -F /dev/null -E ${this.#sshLog} -i ${key} ${settings.join(" ")} ${target} -s sftp`,
+    );
   }
 
   /** On SIGINT restic removes its lock. It gets that signal also when the agent dies. */
-  async #once(words: readonly string[], { cwd = "/", input, output, onLine, onStart }: Call): Promise<string> {
+  async #once(words: readonly string[], { through, onLine, onErrorLine, onStart }: Call): Promise<string> {
     const { signal } = this.#s;
     signal.throwIfAborted();
-    // Not a pipe: restic would take the agent's death for the end of the data.
-    const source = input === undefined ? undefined : openSync(input, "r");
-    const child = spawn("setpriv", ["--pdeathsig", "INT", "restic", ...this.#options, ...words], {
-      cwd,
+    const shell = through === undefined ? [] : ["sh", "-c", ...through];
+    const child = spawn("setpriv", ["--pdeathsig", "INT", ...shell, "restic", ...this.#options, ...words], {
+      cwd: "/",
       env: this.#environment,
-      stdio: [source ?? "ignore", output ?? "pipe", "pipe"],
+      stdio: ["ignore", "pipe", "pipe"],
     });
-    if (source !== undefined) closeSync(source);
     let [printed, errors] = ["", ""];
     const end = (): void => {
       child.kill("SIGINT");
-      setTimeout(() => (child.kill("SIGKILL"), child.stderr?.destroy()), killMs).unref();
+      setTimeout(() => (child.kill("SIGKILL"), child.stderr.destroy()), killMs).unref();
     };
-    child.stderr?.setEncoding("utf8").on("data", (text: string) => (errors = (errors + text).slice(-errorCharsMax)));
-    if (child.stdout && onLine) createInterface({ input: child.stdout }).on("line", onLine);
-    else child.stdout?.setEncoding("utf8").on("data", (text: string) => (printed += printed.length < outputCharsMax ? text : ""));
+    child.stderr.setEncoding("utf8").on("data", (text: string) => (errors = (errors + text).slice(-errorCharsMax)));
+    if (onErrorLine) createInterface({ input: child.stderr }).on("line", onErrorLine);
+    if (onLine) createInterface({ input: child.stdout }).on("line", onLine);
+    else child.stdout.setEncoding("utf8").on("data", (text: string) => (printed += printed.length < outputCharsMax ? text : ""));
     if (child.pid !== undefined) onStart?.(child.pid);
     const listener = addAbortListener(signal, end);
     const code = await new Promise<number | null>((resolve, reject) =>
@@ -169,6 +173,11 @@ export class Restic {
     ).finally(() => listener[Symbol.dispose]());
     signal.throwIfAborted();
     if (code === 0) return printed;
-    throw new ResticError(words[0] ?? "", code, errors, this.#secrets);
+    throw new ResticError(words[0] ?? "", code, textIn(this.#sshLog).slice(-errorCharsMax) + errors, this.#secrets);
+  }
+
+  /** restic may end before it has passed on why ssh has failed. */
+  get #sshLog(): string {
+    return join(this.#s.runFolder, "ssh.log");
   }
 }

@@ -1,6 +1,7 @@
 /** Restores a backup beside the volume and verifies it. The driver swaps it in when the leader has ordered that. */
-import { chmod, chown, open } from "node:fs/promises";
+import { join } from "node:path";
 import type { Disk } from "../runtime/disks/content.ts";
+import { runTool } from "../runtime/tool.ts";
 import { textIn } from "../telemetry/reading.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
 import type { Stored } from "./restic-output.ts";
@@ -38,20 +39,17 @@ async function download(job: Job, restic: Restic, { id, tags }: Source, { type, 
   const timer = setInterval(say, 1_000);
   say();
   try {
-    if (type === "device") {
-      const device = await open(path, "r+");
-      try {
-        await restic.run(["dump", id, `/${diskFile}`], { output: device.fd, onStart });
-        await device.sync();
-      } finally {
-        await device.close();
-      }
-    } else if (!tags.has("empty")) await restic.run(["restore", id, "--target", path, "--verify"], { onStart });
+    // A machine gets only the content of one file: the backup may be a container's, with links to the node's files.
+    const disk = type === "device" ? path : join(path, diskFile);
+    if (job.order.machine)
+      await restic.run(["dump", id, `/${diskFile}`], { through: ['umask 77; exec "$@" >"$0"', disk], onStart });
+    else if (!tags.has("empty")) await restic.run(["restore", id, "--target", path, "--verify"], { onStart });
   } finally {
     clearInterval(timer);
   }
   const [, uid, gid, mode] = /^(\d{1,10}):(\d{1,10}):([0-7]{1,4})$/.exec(tags.get("root") ?? "") ?? [];
-  if (type === "device" || mode === undefined) return;
-  if (process.getuid?.() === 0) await chown(path, Number(uid), Number(gid));
-  await chmod(path, Number.parseInt(mode, 8));
+  if (job.order.machine || mode === undefined) return;
+  if (process.getuid?.() === 0) await runTool("chown", [`+${uid}:+${gid}`, "--", path]);
+  // Five digits also clear the bits that a folder has inherited.
+  await runTool("chmod", [mode.padStart(5, "0"), "--", path]);
 }

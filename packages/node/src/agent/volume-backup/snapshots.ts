@@ -21,7 +21,7 @@ export async function takeSnapshot(job: Job, name: string): Promise<Consistency>
     job.say({ step: "taking a snapshot" });
     await driver.takeSnapshot(volume, name, async (copy) => {
       const task = job.writer();
-      if (task === undefined) return copy(job.signal).finally(job.restartOnWriter());
+      if (task === undefined) return copy(job.signal).finally(job.restartOnWriter()).then(job.refuseIfMoved);
       const writer = job.launcher.locate(task);
       if (writer.pid === undefined) throw new Error("the instance is starting or restarting, so it cannot be frozen; try again");
       consistency = "frozen";

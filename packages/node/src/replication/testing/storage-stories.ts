@@ -13,16 +13,19 @@ import { MiB, sh, untilMatch } from "../../agent/runtime/testing/in-guest/stage.
 import { assignmentOf } from "../../agent/runtime/testing/task.ts";
 import { emptyView } from "../../agent/view.ts";
 
+// The bundle of `ws` needs it.
+globalThis.require = createRequire(import.meta.url);
+const { backsUpAndRestores } = await import("../../agent/volume-backup/testing/backup-story.ts");
+
 async function zfs(): Promise<void> {
   sh("mkdir -p /var/lock /run/lock; zfs-fuse --no-kstat-mount --pidfile /run/zfs.pid >/dev/null 2>&1; truncate -s 512M /tmp/zfs");
   await untilMatch(() => sh("zpool list || :"), /no pools/);
   sh("zpool create tank /tmp/zfs");
   await keepsSnapshots(new ZfsDriver("tank"));
+  await backsUpAndRestores(new ZfsDriver("tank"), "zfs", true);
 }
 
 async function zfsSend(): Promise<void> {
-  // The bundle of `ws` needs it.
-  globalThis.require = createRequire(import.meta.url);
   await (await import("./zfs-story.ts")).sendsZfsStreams("tank");
 }
 
@@ -30,6 +33,7 @@ async function lvm(): Promise<void> {
   sh("modprobe dm_snapshot; truncate -s 256M /tmp/lvm; vgcreate thick $(losetup --find --show /tmp/lvm)");
   const driver = new LvmDriver("thick");
   await keepsSnapshots(driver);
+  await backsUpAndRestores(driver, "lvm", true);
   const { path } = await driver.attach("vm", 8 * MiB, "device");
   sh(`echo one | dd of=${path} conv=fsync`);
   await driver.takeSnapshot("vm", "s");
@@ -64,6 +68,8 @@ async function nfs(): Promise<void> {
   assert.equal(statSync("/srv/share/web.0.data").uid, 1_000);
   await assert.rejects(start(1, "vers=4.2"), /a writer of epoch 1.2/);
   await keepsSnapshots(new NfsDriver(entry.location, "vers=4.2"));
+  await backsUpAndRestores(new NfsDriver(entry.location, "vers=4.2"), "nfs");
+  sh("rm -r /srv/share/story.0.data@epoch");
 
   sh("iptables -A INPUT -i lo -p tcp --dport 2049 -j DROP");
   const starts = Promise.allSettled(Array.from({ length: 12 }, (_, at) => start(3, at % 2 === 0 ? "vers=4.1" : "vers=4.0")));

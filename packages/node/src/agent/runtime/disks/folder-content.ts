@@ -9,11 +9,13 @@ import type { Disk, Hold, OpenSnapshot, Snapshot, VolumeContent } from "./conten
 export const snapshotsFolder = (place: string): string => `${place}@snapshots`;
 /** Nothing in it counts: unfinished copies, and what is being deleted. */
 const scratchFolder = (place: string): string => `${place}@scratch`;
+/** The scratch folder while it is being deleted. */
+const trashFolder = (place: string): string => `${place}@trash`;
 /** Complete and synced. It is the volume from the moment that it has this name. */
 export const restoredFolder = (place: string): string => `${place}@restored`;
 export const replicaFolder = (place: string): string => `${place}@replica`;
 export const companionsOf = (place: string): readonly string[] =>
-  [restoredFolder, snapshotsFolder, scratchFolder, replicaFolder].map((of) => of(place));
+  [restoredFolder, snapshotsFolder, scratchFolder, trashFolder, replicaFolder].map((of) => of(place));
 
 export abstract class FolderContent implements VolumeContent {
   /** The path of the volume's folder. */
@@ -50,7 +52,7 @@ export abstract class FolderContent implements VolumeContent {
   async deleteSnapshot(id: string, name: string): Promise<void> {
     const place = await this.locate(id);
     await discard(place, join(snapshotsFolder(place), checkedName(name)));
-    await removeFolder(scratchFolder(place));
+    await clearScratch(place);
   }
 
   async rollBack(id: string, name: string): Promise<void> {
@@ -74,7 +76,7 @@ export async function finishRestore(place: string): Promise<void> {
   if (!(await isFolder(restoredFolder(place)))) return;
   await discard(place, place);
   await move(restoredFolder(place), place);
-  await removeFolder(scratchFolder(place));
+  await clearScratch(place);
 }
 
 /** A folder gets its name when it is complete. Its draft has a new name each time: the copier of an agent that died may still run. */
@@ -88,13 +90,21 @@ async function publish(place: string, path: string, fill: (draft: string) => Pro
 
 export async function withScratch(place: string, work: (folder: string) => Promise<void>): Promise<void> {
   const folder = join(scratchFolder(place), randomUUID());
-  await removeFolder(scratchFolder(place));
+  await clearScratch(place);
   await makeFolder(scratchFolder(place), folder);
   try {
     await work(folder);
   } finally {
-    await removeFolder(scratchFolder(place));
+    await clearScratch(place);
   }
+}
+
+/** It is renamed first. On shared storage it may hold another node's draft, which must not be published half deleted. */
+async function clearScratch(place: string): Promise<void> {
+  const trash = trashFolder(place);
+  await removeFolder(trash);
+  if ((await runTool("mv", ["-T", "--", scratchFolder(place), trash]).catch(tolerate(/No such file or directory$/))) !== null)
+    await removeFolder(trash);
 }
 
 async function discard(place: string, path: string): Promise<void> {

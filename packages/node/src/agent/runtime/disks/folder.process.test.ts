@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { folderDriver } from "./folder.ts";
 import { SharedDriver } from "./shared-folder.ts";
 import { keepsSnapshots } from "./testing/content-story.ts";
@@ -42,4 +42,19 @@ it("a copy whose pause ends early is no snapshot", async () => {
     "late",
   );
   expect(await driver.listSnapshots("v")).toEqual([]);
+});
+
+it("a stage that another node has begun to delete does not become the volume", async () => {
+  const { root, driver } = setUp("shared");
+  const { path } = await driver.attach("v", 1, "folder");
+  writeFileSync(join(path, "old"), "");
+  // It has come as far as the file `a`.
+  writeFileSync(join(root, "rm"), '#!/bin/sh\nfind "$3" -name a -delete; true', { mode: 0o755 });
+  const restored = driver.replace("v", 1, "folder", async (stage) => {
+    for (const name of ["a", "b"]) writeFileSync(join(stage.path, name), "");
+    vi.stubEnv("PATH", `${root}:${process.env["PATH"]}`);
+    await driver.deleteSnapshot("v", "s").finally(() => vi.unstubAllEnvs());
+  });
+  await expect(restored).rejects.toThrow("No such file");
+  expect(readdirSync(path)).toEqual(["old"]);
 });

@@ -102,7 +102,7 @@ export class ZfsDriver implements DiskDriver {
       await create(draft, sizeBytes, type);
       await fill(await this.#open(draft));
       await seal(await this.#open(draft), draft);
-      await whenIdle("rename", draft, this.datasetOf(id, "restored"));
+      await rename(draft, this.datasetOf(id, "restored"));
     } finally {
       await this.destroy(draft);
     }
@@ -138,7 +138,7 @@ export class ZfsDriver implements DiskDriver {
     if (!(await this.#exists(restored))) return;
     if ((await this.snapshotsOf(dataset)).length === 0) {
       await this.destroy(dataset);
-      return whenIdle("rename", restored, dataset);
+      return rename(restored, dataset);
     }
     await grow(dataset, await sizeOf(restored));
     const target = await this.#open(dataset);
@@ -177,6 +177,12 @@ async function seal({ type, path }: Disk, dataset: string): Promise<void> {
   if (type === "device") await runTool("sync", ["--", path], slow);
   await zfs("snapshot", `${dataset}@aether_sync`).catch(tolerate(/already exists/));
   await whenIdle("destroy", `${dataset}@aether_sync`);
+}
+
+/** It is left unmounted. A rename that fails mounts it again, so each try would find it busy from its own unmount. */
+async function rename(from: string, to: string): Promise<void> {
+  if ((await property("mounted", from)) === "yes") await whenIdle("unmount", from);
+  await whenIdle("rename", from, to);
 }
 
 /** A dataset stays busy for a moment after its last user has gone. */

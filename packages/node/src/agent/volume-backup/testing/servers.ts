@@ -17,14 +17,8 @@ export const pathOf = (program: string): string | undefined =>
     .map((folder) => join(folder, program))
     .find(existsSync);
 
-export const canRunSshd = (): boolean => {
-  try {
-    execFileSync("unshare", ["--mount", "true"], { stdio: "ignore" });
-    return pathOf("sshd") !== undefined && pathOf("ssh") !== undefined;
-  } catch {
-    return false;
-  }
-};
+export const canMount = (): boolean => spawnSync("unshare", ["--mount", "true"]).status === 0;
+export const canRunSshd = (): boolean => canMount() && pathOf("sshd") !== undefined && pathOf("ssh") !== undefined;
 
 /** It has `serve s3` from release 1.65 on. */
 export const canRunS3 = (): boolean =>
