@@ -66,8 +66,9 @@ export function decideStage(registry: Registry, world: World, command: typeof co
     facts.push(...made.facts.map((fact) => asWritten(registry, fact, () => levelOf(world))));
     things.push(made.thing);
   }
-  const tooNew = beyondLevel(registry, world, facts);
-  if (tooNew !== null) return tooNew;
+  // As for events that are in an entry: a member of an older build could not read them.
+  const beyond = facts.find(({ type }) => (registry.event(type)?.level ?? Infinity) > levelOf(world));
+  if (beyond !== undefined) return tooNew(world, beyond.type);
   const partStaged = events.RestorePartStaged.of(command.id, { things, events: facts });
   return { events: [partStaged, events.RestorePartAdded.of(restoration, { part })] };
 }
@@ -88,17 +89,16 @@ function factsOf(
   if (changed !== null) return changed;
   const facts = codec.restore(id, stored?.row, isAbsent ? undefined : desired.wanted);
   if (typeof facts === "string") return reject("conflict", `${noun} ${id} cannot be restored: ${facts}`, "plan again without it");
-  return { thing, facts };
+  const level = isAbsent || facts.length === 0 ? 0 : (codec.level?.(desired.wanted) ?? 0);
+  return level > levelOf(world) ? tooNew(world, `${noun} ${id}`) : { thing, facts };
 }
 
-/** As for events that are in an entry: a member of an older build could not read them. */
-function beyondLevel(registry: Registry, world: World, facts: readonly DomainEvent[]): Rejection | null {
-  const reached = levelOf(world);
-  const beyond = facts.find(({ type }) => (registry.event(type)?.level ?? Number.POSITIVE_INFINITY) > reached);
-  if (beyond === undefined) return null;
-  const message = `${beyond.type} needs a feature level above ${reached}, which the cluster is at`;
-  return reject("feature_level", message, "raise the cluster's feature level first: aether cluster upgrade --finalize");
-}
+const tooNew = (world: World, what: string): Rejection =>
+  reject(
+    "feature_level",
+    `${what} needs a feature level above ${levelOf(world)}, which the cluster is at`,
+    "raise the cluster's feature level first: aether cluster upgrade --finalize",
+  );
 
 function staleness({ noun, id, version, index }: ChangingThing, stored: Stored | undefined): Rejection | null {
   const now = stored?.version ?? 0;

@@ -29,6 +29,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     ...(wanted as typeof Desired.Type),
     ...(observed as Pick<VolumeRow, "wanted" | "index">),
   }),
+  level: (wanted) => ((wanted as typeof Desired.Type).driver === "qcow2" ? VolumeLocated.level : VolumeBound.level),
   restore: (id, now, wanted) => {
     if (now !== undefined) return "a restore never deletes or moves a volume";
     return decoded(Desired, wanted, ({ used, location, options, workload, ...binding }) => [

@@ -9,7 +9,8 @@ import { defaultPolicy } from "@aether/core/tenant/policy";
 import { volumeBackup } from "@aether/core/volume/restore";
 import { volumes } from "@aether/core/volume/state";
 import { volumeView } from "@aether/core/volume/view";
-import { GiB } from "@aether/core/workload-spec/testing/specs";
+import { defaultBackupPolicy } from "@aether/core/workload-spec/backup";
+import { GiB, specOf } from "@aether/core/workload-spec/testing/specs";
 import { expect, it } from "vitest";
 import { Market } from "../auctions/testing/market.ts";
 
@@ -53,6 +54,25 @@ it("a cluster below feature level 4 takes neither new settings nor growth", asyn
   for (const changes of [{ sizeBytes: 2 * GiB }, { mode: 0 }, { from: "old" }, { readOnly: true }] as const)
     expect(() => m.declare("db", {}, { volumes: [{ ...plain, ...changes }] })).toThrow("need feature level 4");
   m.declare("db", { replicas: 2 }, { volumes: [plain] });
+});
+
+it("a cluster below feature level 4 is restored from no backup with keys of that level", () => {
+  const m = new Market();
+  m.apply([FeatureLevelRaised.of(theCluster(m.world)?.id ?? "", { from: 2, level: 3 })]);
+  m.must("BeginRestore", "r", { source: { commit: "0a1b2c3d", index: 1, at: 1 }, things: 1, parts: 1 });
+  const stage = (noun: string, name: string, wanted: object) => () =>
+    m.must("StageRestorePart", "r/1", { things: [{ noun, id: name, version: 0, wanted }] });
+  const workload = (...changes: Parameters<typeof specOf>) =>
+    stage("workload", "db", { spec: specOf(...changes), state: "running" });
+  for (const refused of [
+    workload({ backup: defaultBackupPolicy }, { volumes: [plain] }),
+    workload({ onSecretChange: "none" }),
+    workload({}, { uses: ["web"] }),
+    workload({}, { volumes: [{ ...plain, mode: 0 }] }),
+    stage("volume", id, { node: "a1", driver: "qcow2", sizeBytes: 1, tenant: null, used: true }),
+  ])
+    expect(refused).toThrow("needs a feature level above 3");
+  workload({}, { volumes: [plain] })();
 });
 
 it("a volume at a location takes no room of the data folder, stays there, and is for new agents only", async () => {
