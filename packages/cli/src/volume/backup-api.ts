@@ -93,14 +93,17 @@ export function followJob({ api, call, shell }: Session, id: string, patienceMs 
     hint: `it goes on without you, unless: aether volume cancel ${id}`,
     say: (text: string) => progress.say(text),
   };
+  let failures = 0;
   return waitFor(waiting, async () => {
     // The end is seen late by about a hundredth of the time.
     await sleep(Math.min(1_000, (performance.now() - began) / 100));
     try {
       const job = await api.call<JobShown>("GET", paths.job(id));
+      failures = 0;
       return job.endedAt === null ? { waiting: `${id}: ${activityText(job)}` } : { ready: job };
     } catch (error) {
-      if (error instanceof Failure && error.code === exit.notReady) return { waiting: error.message };
+      // A member that dies during a call hangs up like one that refuses the certificate, but not each time.
+      if (error instanceof Failure && (error.code === exit.notReady || ++failures < 3)) return { waiting: error.message };
       throw error;
     }
   }).finally(() => progress.end());

@@ -111,7 +111,7 @@ ${more}`;
     await operator.killMember("n1");
     process.kill(operator.instances("agent-instances")[0]!.process!.pid, "SIGKILL");
     await aether("cluster start");
-    expect((await backup.ended).stdout).toMatch(/^backup \w{8} of db.0.data: .* \(live files, after the hook\)/);
+    expect((await backup.ended).stdout, backup.stderr()).toMatch(/^backup \w{8} of db.0.data: .* \(live files, after the hook\)/);
     // The verification waits for every lock, so the first restic has ended.
     await expect
       .poll(() => aether("volume show db.0.data"), { ...patiently, interval: 300 })
