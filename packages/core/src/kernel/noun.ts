@@ -42,6 +42,8 @@ export interface BackupCodec<R = unknown> {
    * it stays as it is. `wanted` comes from outside and may be anything: what is no wanted state of this noun is a reason to leave it.
    */
   readonly restore: (id: string, now: R | undefined, wanted: unknown) => readonly DomainEvent[] | string;
+  /** The feature level that a wanted state needs, where it has fields that are newer than their events. Asked after {@link restore} has taken it. */
+  readonly level?: (wanted: unknown) => number;
   /** Why the noun's rules do not allow what a restore would leave when all of it is done; null when they do. `changed`: ids of this noun. */
   readonly check?: (before: World, after: World, changed: ReadonlySet<string>) => Rejection | null;
 }

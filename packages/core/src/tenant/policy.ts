@@ -20,6 +20,7 @@ export const specRefusal = (
   refusal(world, caller, (policy) => [
     ...isolationFaults(policy, template),
     ...(template.resources.cpuMillis > 0 && template.resources.memoryBytes > 0 ? [] : ["0 cpu or memory, which no quota counts"]),
+    ...(template.volumes.some(({ driver, location }) => driver !== "nfs" && location) ? ["a volume's location"] : []),
     ...(policy.pools.includes(pool) ? [] : [`the pool ${pool}`]),
     ...(priority <= policy.priorityMax ? [] : [`a priority above ${policy.priorityMax}`]),
   ]);

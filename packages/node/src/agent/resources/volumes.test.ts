@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
@@ -62,4 +62,13 @@ it("an old order does not delete a shared volume that was made anew", async () =
   expect(readdirSync(root)).toContain("web.0.data");
   await remove(60);
   expect(readdirSync(root)).toEqual([]);
+});
+
+it("a tenant's machine gets no folder in which a container has left a link for a disk", async () => {
+  const { node } = setUp("folder");
+  const volumes = [{ name: "data", path: "/d", sizeBytes: 1, driver: "folder" }] as const;
+  const start = (kind: "vm" | "container") => attachVolumes(node({}), assignmentOf({ kind, volumes }, { tenant: "shop" }));
+  await start("vm");
+  symlinkSync("elsewhere", join((await start("container"))["data"]?.path ?? "", "disk.raw.new"));
+  await expect(start("vm")).rejects.toThrow("that is no plain file");
 });

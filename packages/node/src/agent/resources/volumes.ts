@@ -63,6 +63,7 @@ async function attachWriter(sources: VolumeSources, assignment: Assignment, entr
     throw new Error(`the volume ${id} is on ${order?.holders?.primary} now`);
   await claimEpoch(place, { generation, index }, files);
   const disk = await disks.attach(id, entry.sizeBytes, template.kind === "vm" ? "device" : "folder");
+  if (template.kind === "vm" && assignment.tenant !== null && disk.type === "folder") await refuseLinks(id, disk.path);
   if (entry.mode !== undefined) await runTool("chmod", [entry.mode.toString(8), "--", disk.path]);
   if (entry.owner !== undefined) return giveTo(entry.owner, disk.path).then(() => ({ ...disk, isOwned: true }));
   return files === ownThreads || template.kind === "vm" ? disk : { ...disk, isOwned: await isOwned(assignment, disk.path) };
@@ -75,6 +76,13 @@ async function attachReader(sources: VolumeSources, { workload, slot }: Assignme
   const disk = await disks.attachReader(id);
   if (disk.type === "device") throw new Error(`the volume ${id} is a virtual machine's disk, which only that machine can read`);
   return { ...disk, isOwned: true };
+}
+
+/** The volume may have been a container's, and the machine would get the node's file or device that a link names. */
+async function refuseLinks(id: string, folder: string): Promise<void> {
+  const test = ["-maxdepth", "1", "-name", "disk.*", "!", "-type", "f", "-printf", "x", "-quit"];
+  if ((await runTool("find", [`${folder}/`, "-mindepth", "1", ...test], { timeout: 30_000 })) !== "")
+    throw new Error(`the volume ${id} has a disk.* that is no plain file; give the machine a volume of another name`);
 }
 
 const ownerOf = (folder: string): Promise<string> => runTool("stat", ["-L", "-c", "%u:%g", "--", folder], { timeout: 30_000 });
