@@ -69,8 +69,11 @@ async function upload(job: Job, restic: Restic, disk: Disk, consistency: Consist
     else if (message["message_type"] === "status")
       job.say({ step: "backing up", doneBytes: countOf(message["bytes_done"]), totalBytes: countOf(message["total_bytes"]) });
   };
-  const omissions = new Set<ReturnType<typeof omissionIn>>();
-  const onErrorLine = (line: string): void => void omissions.add(omissionIn(line));
+  /** The first file that it lacks, but a deleted one only if there is no other. */
+  const lacks: { first: ReturnType<typeof omissionIn> } = { first: null };
+  const onErrorLine = (line: string): void => {
+    if (lacks.first?.isDeleted !== false) lacks.first = omissionIn(line) ?? lacks.first;
+  };
   async function forget(fault: unknown): Promise<never> {
     await forgetAttempts(job, restic);
     throw fault;
@@ -79,9 +82,11 @@ async function upload(job: Job, restic: Restic, disk: Disk, consistency: Consist
   await restic
     .run(["backup", "--json", "--host", hostOf(volume, tenant), ...tags, ...words], { through, onLine, onErrorLine })
     .catch(async (error: unknown) => {
-      if (!isIncomplete(error)) throw error;
+      const { first } = lacks;
+      const fault = first && new Error(`${first.text}; check its owner and mode, or run the agent as root`, { cause: error });
+      if (!isIncomplete(error)) throw fault !== null && String(error).includes("snapshot is empty") ? fault : error;
       // Files that a running program has deleted meanwhile are no loss.
-      if (!isLive || !omissions.has("deleted") || omissions.has("unread")) await forget(error);
+      if (!isLive || first?.isDeleted !== true) await forget(fault ?? error);
     });
   await job.refuseIfMoved().catch(forget);
   const id = shortId(summary["snapshot_id"]);

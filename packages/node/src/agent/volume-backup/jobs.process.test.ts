@@ -222,7 +222,8 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     const gone = '{"message_type":"error","error":{"Op":"lstat","Path":"y","Err":2},"during":"archival","item":"/v/y"}';
     node.wrapRestic(`[ $1 = backup ] || exec $restic "$@"
       setpriv --bounding-set -dac_override,-dac_read_search $restic "$@"; yes '${gone}' | head -900 >&2; exit 3`);
-    expect([(await node.backup()).fault, node.count()]).toEqual([expect.stringContaining("restic backup failed"), 0]);
+    const denied = /^the agent cannot read ".*no such file or directory": permission denied/;
+    expect([(await node.backup()).fault, node.count()]).toEqual([expect.stringMatching(denied), 0]);
     fs.chmodSync(join(node.data, "no such file or directory"), 0o600);
     expect([(await node.backup()).fault, node.count()]).toEqual([undefined, 1]);
   });

@@ -1,4 +1,5 @@
 /** Reads what restic prints. The formats are those of its manual, "Scripting". A repository may hold anything, so all is checked. */
+import { getSystemErrorMap } from "node:util";
 import type { Consistency } from "@aether/core/volume-job/shapes";
 
 /** One of restic's snapshots. */
@@ -47,12 +48,15 @@ export const consistencyOf = ({ tags }: Stored): Consistency =>
   consistencies.find((each) => each === tags.get("consistency")) ?? "none";
 
 /** Of a line that `backup --json` prints as an error: why the backup lacks a file. Null: it does not, as after a failure to count it. */
-export function omissionIn(line: string): "deleted" | "unread" | null {
-  const { message_type: type, during, error } = messageOf(line);
+export function omissionIn(line: string): { readonly isDeleted: boolean; readonly text: string } | null {
+  const { message_type: type, during, error, item } = messageOf(line);
   if (type !== "error" || during === "scan") return null;
-  // restic 0.14 gives the errno, later releases its text.
+  // restic 0.14 gives the errno, or nothing for a folder; later releases give a text.
   const { Err: errno, message } = fieldsOf(error);
-  return errno === 2 || (typeof message === "string" && message.endsWith(": no such file or directory")) ? "deleted" : "unread";
+  const why =
+    getSystemErrorMap().get(-countOf(errno))?.[1] ?? (typeof message === "string" ? message : "restic does not say why");
+  const text = `the agent cannot read ${JSON.stringify(String(item).slice(-200))}: ${why.slice(-100)}`;
+  return { isDeleted: why.endsWith("no such file or directory"), text };
 }
 
 const remedies: readonly (readonly [RegExp, string])[] = [
