@@ -1,4 +1,4 @@
-/** The secrets that rotations have made or replaced on this computer. Each has a file named for its CA, and no command removes one. */
+/** The secrets that rotations have made or replaced on this computer. Each has a file named for its CA, which stays once it was in use. */
 import { basename, dirname, join } from "node:path";
 import { readIfThere, writeDurably } from "@aether/cloud/local/durable-file";
 import { caPin } from "@aether/node/identity/ca-bundle";

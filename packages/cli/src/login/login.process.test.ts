@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import { cpSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { startProvider, type RealProvider } from "@aether/node/login/testing/real-provider";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -120,7 +120,12 @@ describe("people who log in at oidc-provider", { timeout: 120_000 }, () => {
       logIn("laptop", "ann", "--browser"),
       admin.json("operator", "add", "absent", "--file", home("absent.pem")),
     ]);
-    expect(await at("laptop", ...rotate)).toMatchObject({ code: exit.rejected, stderr: saying("may not rotate") });
+    const [refused, bare] = await Promise.all([at("laptop", ...rotate), at("laptop", ...rotate, "--overlap", "7")]);
+    expect([refused, bare]).toMatchObject([
+      { stderr: saying("may not rotate") },
+      { code: exit.usage, stderr: saying("with a unit") },
+    ]);
+    expect([refused.stderr.includes("is kept"), globSync(join(home("laptop"), "secrets/sso/*"))]).toEqual([false, []]);
     const rotation = admin.begin(rotate);
     await rotation.sees("step 2 of 4");
     const during = await Promise.all([at("laptop", "settings", "list"), logIn("server", "ann", ...line, "--browser")]);

@@ -1,12 +1,19 @@
 /** The new secret on this computer: where it comes from, where it is kept, and what its owner has to do with it. */
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { readIfThere } from "@aether/cloud/local/durable-file";
 import type { RotationShown } from "@aether/core/rotation/routes";
 import { secretFault, secretHint } from "@aether/core/rotation/transitions";
 import { clusterFolder } from "../home/home.ts";
 import { readJournal } from "../home/journal.ts";
-import { adoptRotatedSecret, keepRotatedSecret, rotatedSecretFile, rotatedSecretName } from "../identity/rotated-secret.ts";
+import {
+  adoptRotatedSecret,
+  keepRotatedSecret,
+  pinOfSecret,
+  rotatedSecretFile,
+  rotatedSecretName,
+} from "../identity/rotated-secret.ts";
 import { usage } from "../shell/failure.ts";
 import { homePath, readTextFile } from "../shell/text-file.ts";
 
@@ -17,15 +24,23 @@ export async function readGivenSecret(path: string): Promise<string> {
   return secret;
 }
 
+interface PreparedSecret {
+  readonly secret: string;
+  readonly pin: string;
+  readonly file: string | null;
+  /** Removes a file that was made just now, unless this pin, the one that the cluster rotates to, is its own. */
+  readonly discardUnless: (taken: string | undefined) => Promise<void>;
+}
+
 /** It is on disk before any member hears of it. One that was given is not copied, unless the cluster's folder holds the old one. */
-export async function prepareSecret(
-  home: string,
-  cluster: string,
-  given: string | undefined,
-): Promise<{ readonly secret: string; readonly file: string | null }> {
+export async function prepareSecret(home: string, cluster: string, given: string | undefined): Promise<PreparedSecret> {
   const secret = given ?? randomBytes(32).toString("base64url");
   const isKept = given === undefined || existsSync(clusterFolder(home, cluster).secret);
-  return { secret, file: isKept ? await keepRotatedSecret(home, cluster, secret) : null };
+  const pin = await pinOfSecret(cluster, secret);
+  const isNew = !existsSync(rotatedSecretFile(home, cluster, pin));
+  const file = isKept ? await keepRotatedSecret(home, cluster, secret) : null;
+  const discardUnless = async (taken: string | undefined) => (file !== null && isNew && taken !== pin ? rm(file) : undefined);
+  return { secret, pin, file, discardUnless };
 }
 
 /** The secret of this rotation, if it was made here. */

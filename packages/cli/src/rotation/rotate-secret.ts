@@ -1,5 +1,6 @@
 /** `aether cluster rotate-secret`. The members carry a rotation through; this starts, follows, shortens or aborts it. */
 import { randomUUID } from "node:crypto";
+import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { RotationShown } from "@aether/core/rotation/routes";
@@ -64,10 +65,18 @@ async function start(r: Rotating, given: string | undefined, overlapMs: number):
   const overlap = call.text("overlap") ?? "24h";
   const what = `This replaces the secret and the CA of ${name}; people and agents that do not connect within ${overlap} lose access`;
   await confirm(shell, what, call.switched("yes"));
-  const { secret, file } = await prepareSecret(shell.home, name, given);
-  if (file !== null) shell.err(`the new secret is kept in ${file}\n`);
-  // Only people on record get a new certificate.
-  await changeOperators(connection, shell.home, () => post(r, apiPaths.rotation.start, { secret, overlapMs }));
+  const { secret, file, discardUnless } = await prepareSecret(shell.home, name, given);
+  try {
+    // Only people on record get a new certificate.
+    await changeOperators(connection, shell.home, () => post(r, apiPaths.rotation.start, { secret, overlapMs }));
+  } catch (error) {
+    // A repeated request can be refused although the first was taken.
+    if (error instanceof Failure && error.code === exit.rejected)
+      await discardUnless((await readRotation(connection.api))?.next.pin);
+    throw error;
+  } finally {
+    if (file !== null && existsSync(file)) shell.err(`the new secret is kept in ${file}\n`);
+  }
 }
 
 /** The one member that had the secret may be gone, and after a recovery nobody is on record. */
@@ -136,11 +145,12 @@ const unitsMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
 /** Flags of the kind "duration" end at a day. */
 function overlapOf(text: string): number {
-  const [, number, unit = "s"] = /^(\d+(?:\.\d+)?)([smhd])?$/.exec(text.toLowerCase()) ?? [];
+  if (text === "0") return 0;
+  const [, number, unit] = /^(\d+(?:\.\d+)?)([smhd])$/.exec(text.toLowerCase()) ?? [];
   const ms = Math.round(Number(number) * unitsMs[unit as keyof typeof unitsMs]);
   if (ms >= 0 && ms <= overlapMsMax) return ms;
   throw usage(
-    `--overlap ${JSON.stringify(text)}: a duration from 0 to 30d is expected`,
+    `--overlap ${JSON.stringify(text)}: 0, or up to 30d with a unit (s, m, h, d), is expected`,
     "for example --overlap 2h, or --overlap 7d",
   );
 }

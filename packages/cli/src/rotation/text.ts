@@ -65,7 +65,7 @@ function leftBehindLines({ leftBehind: { count, ids } }: RotationShown): readonl
     const [kind, name] = id.split(":");
     const cure =
       kind === "person"
-        ? `aether operator revoke ${name}, then add them again`
+        ? `to give them access again: aether operator add ${name}`
         : `aether node revoke ${name}, then join it with a new token`;
     return `  left behind: ${kind} ${name}; ${cure}`;
   });

@@ -5,6 +5,7 @@ import { agents } from "../agent/state.ts";
 import { defaultProfile } from "../agent-token/profile.ts";
 import { ClusterRecovered } from "../cluster/events.ts";
 import type { DomainEvent } from "../kernel/event.ts";
+import { operatorOf } from "../operator/view.ts";
 import { SecretRemoved, SecretSet } from "../secret/events.ts";
 import { clusterId, memberOf, operator, readyCluster, type RulesBench } from "../testing/rules-bench.ts";
 import {
@@ -88,6 +89,15 @@ describe("a rotation of the cluster secret", () => {
     expect([step(), row().overlapEnded, step("person:ops")]).toEqual(["reissuing", true, "reissuing"]);
     happen(AgentLost.of("a1", {}));
     expect([step(), row().leftBehind]).toEqual(["switching", { count: 2, ids: ["person:alice", "agent:a1"] }]);
+  });
+
+  it("revokes the people that it leaves behind, so that the next one does not wait for them", () => {
+    const { step, bench, holders } = inOverlap();
+    bench.try(finish);
+    expect([step("agent:a1", "person:ops"), step(...members), step(...members)]).toEqual(["switching", "retiring", "done"]);
+    expect(operatorOf(bench.world, "alice")?.revoked?.reason).toContain("left behind by rotation 1");
+    bench.try(start(2, 3));
+    expect([step(...members), step(...members), holders()]).toEqual(["reissuing", "reissuing", ["person:ops", "agent:a1"]]);
   });
 
   it("waits for whoever ends the overlap, in place of who started it", () => {

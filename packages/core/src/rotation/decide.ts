@@ -3,6 +3,8 @@ import { theCluster } from "../cluster/state.ts";
 import { reject, type DecideContext, type Decision } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
 import { actorRefusal, loginActorRefusal } from "../operator/decide.ts";
+import { OperatorRevoked } from "../operator/events.ts";
+import { operatorOf } from "../operator/view.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { holdersOf, isHeld } from "./holders.ts";
@@ -10,6 +12,8 @@ import { hasReceipt, isBeyondReach, lastRotation, overlapUntil, runningRotation 
 import { rotationTransitions } from "./transitions.ts";
 
 const nothing: Decision = { events: [] };
+/** In one entry. */
+const revokedMax = 1_000;
 const statusHint = "see: aether cluster rotate-secret --status";
 const noneRuns = reject("conflict", "no rotation of the cluster secret is running", statusHint);
 
@@ -39,9 +43,15 @@ function decideAdvance(world: World, command: typeof commands.AdvanceRotation.Ty
   const phase = rotationTransitions[command.from].advance;
   if (row?.number !== command.number || row.phase !== command.from || phase === undefined || isHeld(world, row, at))
     return nothing;
-  const ids = Array.from(holdersOf(world, row, at), ({ kind, name }) => `${kind}:${name}`);
+  const holders = [...holdersOf(world, row, at)];
+  // Bootstrap's certificates, of issue 0, come back with the new secret; a revocation would refuse them for good.
+  const revoked = holders
+    .filter(({ kind, name }) => kind === "person" && operatorOf(world, name)?.issue !== 0)
+    .map(({ name }) => OperatorRevoked.of(name, { reason: `left behind by rotation ${row.number} of the cluster secret` }));
+  if (revoked.length > revokedMax) return { events: revoked.slice(0, revokedMax) };
+  const ids = holders.map(({ kind, name }) => `${kind}:${name}`);
   const leftBehind = { count: ids.length, ids: ids.slice(0, events.namedMax) };
-  return { events: [events.RotationAdvanced.of(command.id, { phase, ...(ids.length > 0 && { leftBehind }) })] };
+  return { events: [events.RotationAdvanced.of(command.id, { phase, ...(ids.length > 0 && { leftBehind }) }), ...revoked] };
 }
 
 function decideAbort(world: World, { id }: typeof commands.AbortRotation.Type): Decision {
