@@ -1,13 +1,16 @@
 /** What all keepers of secrets have in common: the grammar of a path, and a field of a value that is JSON. */
 
+import { quoteAlteredNumbers } from "@aether/core/kernel/json-numbers";
+
 /** The path of `${secrets:path@version#field}`. */
 export const secretPathGrammar = /^[A-Za-z0-9][A-Za-z0-9_./-]{0,255}$/;
 
-/** A text, or a number or truth as text, at a dotted path in JSON; null when it is no JSON or has no such field. */
+/** A text, or a number or truth as it is written, at a dotted path in JSON; null when it is no JSON or has no such field. */
 export function fieldOf(text: string, field: string): string | null {
   let at: unknown;
   try {
-    at = JSON.parse(text);
+    JSON.parse(text);
+    at = JSON.parse(quoteAlteredNumbers(text));
   } catch {
     return null;
   }

@@ -184,10 +184,16 @@ async function bodyOf(response: IncomingMessage): Promise<Answer["body"]> {
     chunks.push(chunk);
   }
   try {
-    return Object(JSON.parse(Buffer.concat(chunks).toString())) as Answer["body"];
+    return Object(JSON.parse(Buffer.concat(chunks).toString(), asWritten)) as Answer["body"];
   } catch {
     return {};
   }
+}
+
+/** A number that would print otherwise, such as 1.10 or one of 20 digits, keeps its text. */
+function asWritten(_key: string, value: unknown, { source }: { readonly source?: string } = {}): unknown {
+  const { rawJSON } = JSON as unknown as { rawJSON(this: void, text: string): unknown };
+  return typeof value === "number" && source !== undefined && String(value) !== source ? rawJSON(source) : value;
 }
 
 function wordsOf({ status, body }: Answer): string {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import type { FetchedSecret } from "@aether/core/secret/names";
 import { rewriteFile } from "../agent/resources/rewrite-file.ts";
-import { fileWithSecrets, withSecrets } from "../agent/resources/secrets.ts";
+import { fileWithSecrets, secretsIn, withSecrets } from "../agent/resources/secrets.ts";
 import { TaskSecrets } from "../agent/resources/task-secrets.ts";
 import { runPath } from "../agent/runtime/launcher.ts";
 import { dataDirOf, taskOf } from "../agent/runtime/testing/task.ts";
@@ -61,6 +61,19 @@ it("a secret that has lost its field holds back an ordered restart, which would 
   await start("c1", "k1");
   await expect(start("c2", { fault: "no such field", isOutage: false })).rejects.toThrow("no such field");
   expect(outages).toEqual([null, { why: "no such field", hasCopy: true }]);
+});
+
+it("so does one that is no text any more, unless it is a whole file", async () => {
+  const files = [{ path: "key", content: "${secrets:cert}", mode: 0o600 }];
+  const [variable, file] = [box(), box({ environment: {}, files })];
+  for (const { start } of [variable, file]) await start("0\x82\0\xff\n", "k1").catch(() => undefined);
+  expect([variable.outages, file.outages]).toEqual([[{ why: expect.stringContaining("is no text"), hasCopy: true }], [null]]);
+});
+
+it("a missing secret is told with what can help", () => {
+  const read = secretsIn("/nonexistent");
+  expect(() => read("nope")).toThrow(/^the cluster has no secret nope, .*secret set/);
+  expect(() => read("dns/key")).toThrow(/under dns\/, .*use another name$/);
 });
 
 it("the node's file comes first, and the log says when it hides another value", async () => {

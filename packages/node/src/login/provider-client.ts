@@ -103,7 +103,9 @@ async function send({ ca }: Trust, url: string, headers: Record<string, string>,
     }
   } catch (error) {
     const { code = "", message } = error as NodeJS.ErrnoException;
-    const why = signal.aborted ? `no answer within ${replyMs / 1_000} s` : message.replace(/;.*/s, "") || code;
+    const said =
+      code === "EPROTO" ? "the TLS handshake failed; does it speak plain HTTP on this port?" : message.replace(/;.*/s, "");
+    const why = signal.aborted ? `no answer within ${replyMs / 1_000} s` : said || code;
     const hint = /SELF_SIGNED|UNABLE_TO_/.test(code)
       ? "if the provider has a CA of its own, an operator names it with --ca FILE"
       : "check the issuer, and that the members reach it";

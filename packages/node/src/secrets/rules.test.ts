@@ -1,5 +1,6 @@
 /** The rules of secrets, with the real scheduler. */
 import { describe, expect, it } from "vitest";
+import { FencingSet } from "@aether/core/fencing/events";
 import { placements } from "@aether/core/placement/state";
 import { placementView } from "@aether/core/placement/view";
 import { secretGrants } from "@aether/core/secret-grants";
@@ -7,6 +8,7 @@ import { vaultSample } from "@aether/core/secret-store/testing/samples";
 import { reactionRefusal } from "@aether/core/secret/announce";
 import { secretBackup } from "@aether/core/secret/backup";
 import { needsIn } from "@aether/core/secret/needs";
+import { pathFor } from "@aether/core/secret/routes";
 import { listSecrets } from "@aether/core/secret/show";
 import { secrets } from "@aether/core/secret/state";
 import { sealedSample } from "@aether/core/secret/testing/samples";
@@ -121,6 +123,18 @@ it("removing a secret or a store in use takes force, and the history stays for 9
   expect(rowAfter(90)).toBeUndefined();
 });
 
+it("a secret that members use themselves is not removed without force", () => {
+  const m = new SecretMarket("a1");
+  m.must("SetSecretStore", "corp", { store: { prefix: "apps/", vault: vaultSample } });
+  const levels = [{ type: "ipmi", host: "192.0.2.1", port: 623, user: "admin", password: "${secrets:bmc/a1#word}" }] as const;
+  m.apply([FencingSet.of("a1", { fencing: { levels, key: null, lock: null } })]);
+  for (const path of ["vault/secret-id", "bmc/a1", "bmc/a"]) m.set(path, "one");
+  const remove = (path: string) => () => m.must("RemoveSecret", path, { force: false });
+  expect(remove("vault/secret-id")).toThrow("in use by store corp");
+  expect(remove("bmc/a1")).toThrow("in use by the fencing of a1");
+  expect(remove("bmc/a")).not.toThrow();
+});
+
 describe("tenants", () => {
   const by = { name: "ann@shop", role: "operator" } as const;
   const market = (): SecretMarket => {
@@ -143,6 +157,11 @@ describe("tenants", () => {
     m.must("RemoveTenant", "shop");
     expect(m.world.get(secrets, "tenants/shop/db")).toBeUndefined();
     expect(m.set("tenants/shop/db", "one")).toMatchObject({ rejection: { message: "there is no tenant shop" } });
+  });
+
+  it("their people may type the full name, but only their own", () => {
+    const paths = ["db", "tenants/shop/db", "tenants/bank/db"].map((name) => pathFor(by, name));
+    expect(paths).toEqual(["tenants/shop/db", "tenants/shop/db", "tenants/shop/tenants/bank/db"]);
   });
 
   it("one has at most 500, and a removed secret makes room", () => {

@@ -90,6 +90,18 @@ it("the cluster's secret comes before a store's, and only a declared store is as
   expect(await fetch(member, "apps/none")).toEqual(matching(/^outage: store corp: .*sealed/));
 });
 
+it("a number in a field arrives as it is written, also from Vault", async () => {
+  const [m, vault] = [new SecretMarket(), await FakeVault.start()];
+  onTestFinished(vault.close);
+  const { namespace: _none, ...rest } = vaultSample;
+  m.must("SetSecretStore", "corp", { store: { prefix: "apps/", vault: { ...rest, url: vault.url, roleId: vault.roleId } } });
+  m.set("vault/secret-id", vault.secretId);
+  m.set("j", '{"n":12345678901234567890,"f":1.10,"o":{}}');
+  await vault.put("apps/j", { f: (JSON as unknown as { rawJSON(text: string): unknown }).rawJSON("1.10") });
+  const answers = await fetch(memberIn(m), "j#n", "j#f", "apps/j#f", "j#o");
+  expect(answers).toEqual(["12345678901234567890", "1.10", "1.10", expect.stringContaining("o as a text, number or boolean")]);
+});
+
 it("a cloud's store gives no agent a name that could be another tenant's, or the cluster file's", async () => {
   const m = new SecretMarket();
   m.apply(["tenants/", "prod/"].map((prefix) => SecretStoreSet.of(prefix.slice(0, -1), { store: { prefix } })));

@@ -142,7 +142,7 @@ function textOf({ path, field }: SecretReference, bytes: Uint8Array): string {
   const decoded = decodeText(bytes);
   if ("fault" in decoded) throw new SecretFault(`secret ${path} is no text in UTF-8`);
   const text = field === undefined ? decoded.text.replace(/\r?\n$/, "") : fieldOf(decoded.text, field);
-  if (text === null) throw new SecretFault(`secret ${path} is no JSON with the field ${field}`);
+  if (text === null) throw new SecretFault(`secret ${path} is no JSON with the field ${field} as a text, number or boolean`);
   return text;
 }
 

@@ -3,6 +3,7 @@ import { isUtf8 } from "node:buffer";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parseSecretReference, replaceReferences, type SecretReference } from "@aether/core/config/references";
+import { purposeOf } from "@aether/core/secret/names";
 import { decodeText } from "@aether/core/text/decode-text";
 import { inTenant, referenceText, secretPieces } from "@aether/core/workload-spec/secrets";
 
@@ -25,13 +26,19 @@ export const hasSecretFile = (dataDir: string, { path, version }: SecretReferenc
 export const secretsIn =
   (dataDir: string): ReadSecret =>
   (path) => {
-    if (parseSecretReference(path) === null || !hasSecretFile(dataDir, { path }))
-      throw new Error(`the file secrets/${path} is not in the agent's data folder; see: aether secret set --help`);
+    if (parseSecretReference(path) === null || !hasSecretFile(dataDir, { path })) throw new Error(missingText(path));
     const file = join(dataDir, "secrets", path);
     const bytes = statSync(file).size > secretBytesMax ? null : readFileSync(file);
     if (bytes === null || !isUtf8(bytes)) throw new Error(`the file secrets/${path} must be UTF-8 text of at most 1 MiB`);
     return new TextDecoder().decode(bytes);
   };
+
+function missingText(path: string): string {
+  const noFile = `the file secrets/${path} is not in the agent's data folder`;
+  return purposeOf(path) === undefined
+    ? `the cluster has no secret ${path}, and ${noFile}; see: aether secret set --help`
+    : `members give no node a secret under ${path.split("/")[0]}/, and ${noFile}; use another name`;
+}
 
 /** Any other `${…}` stays, as scripts are full of them. */
 export const withSecrets = (text: string, tenant: string | null, secretOf: SecretOf): string =>
@@ -41,9 +48,11 @@ export const withSecrets = (text: string, tenant: string | null, secretOf: Secre
     return textOf(reference, secretOf(reference.path, reference));
   });
 
+export const wholeReference = /^\$\{secrets:([^{}]*)\}$/;
+
 /** A file that is just one reference to a member's secret gets its exact bytes. */
 export function fileWithSecrets(content: string, tenant: string | null, secretOf: SecretOf): Buffer {
-  const inner = /^\$\{secrets:([^{}]*)\}$/.exec(content)?.[1];
+  const inner = wholeReference.exec(content)?.[1];
   const reference = inner === undefined ? undefined : referenceIn(inner, tenant);
   const whole = reference && secretOf(reference.path, reference);
   return typeof whole === "object" ? whole : Buffer.from(withSecrets(content, tenant, secretOf));

@@ -1,7 +1,7 @@
 /** Where a task's secrets come from: the node's file, else a member, else the copy of what it had last (docs/internals/secrets.md). */
 import { isDeepStrictEqual } from "node:util";
 import type { SecretReference } from "@aether/core/config/references";
-import { referencesOf, referenceText } from "@aether/core/workload-spec/secrets";
+import { referencesIn, referencesOf, referenceText, startTextsOf } from "@aether/core/workload-spec/secrets";
 import type { AgentFolder } from "../folder.ts";
 import type { AgentPorts } from "../ports.ts";
 import type { Task } from "../runtime/runtime.ts";
@@ -9,7 +9,7 @@ import type { SecretOutage } from "../work/ports.ts";
 import { reasonOf } from "../work/record.ts";
 import { isOutage, type FetchSecrets } from "./fetch-secrets.ts";
 import { SecretCopies, type Copy } from "./secret-copies.ts";
-import { hasSecretFile, secretsIn, textOf, type SecretOf } from "./secrets.ts";
+import { hasSecretFile, secretsIn, textOf, wholeReference, type SecretOf } from "./secrets.ts";
 
 export interface SecretSources extends Pick<AgentPorts, "log"> {
   readonly folder: AgentFolder;
@@ -27,6 +27,18 @@ interface Kept {
 }
 
 const fetchedKey = (reference: SecretReference): string => `member:${referenceText(reference)}`;
+
+/** Why a fetched value cannot go into the text that names it. */
+function textFault({ template, tenant }: Task, { values }: Kept): string | undefined {
+  const files = template.files.flatMap(({ content }) => (wholeReference.test(content) ? [] : content));
+  try {
+    for (const reference of referencesIn([...startTextsOf(template), ...files], tenant))
+      textOf(reference, Buffer.from(values.get(fetchedKey(reference)) ?? "", "base64"));
+    return undefined;
+  } catch (error) {
+    return reasonOf(error);
+  }
+}
 
 export class TaskSecrets {
   readonly #s: SecretSources;
@@ -61,7 +73,8 @@ export class TaskSecrets {
     await this.#save(task, kept);
     const lacking = wanted.find((reference) => !isKept(reference));
     if (outage !== undefined) return { why: outage.fault, hasCopy: lacking === undefined };
-    return lacking === undefined ? null : { why: kept.faults.get(fetchedKey(lacking)) ?? "", hasCopy: true };
+    const why = lacking === undefined ? textFault(task, kept) : kept.faults.get(fetchedKey(lacking));
+    return why === undefined ? null : { why, hasCopy: true };
   }
 
   /** `seal` stores what was read. It never rejects: a full disk must not prevent a start. */

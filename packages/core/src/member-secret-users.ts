@@ -1,0 +1,26 @@
+/** What members use secrets for themselves. It grants agents nothing, and keeps such a secret from being removed by mistake. */
+import { chassisTable } from "./chassis/state.ts";
+import { fencings } from "./fencing/state.ts";
+import type { Stored } from "./kernel/world.ts";
+import { secretStores } from "./secret-store/state.ts";
+import type { SecretGrant } from "./secret/grants.ts";
+import { purposeOf } from "./secret/names.ts";
+import { feeds } from "./service/state.ts";
+import { referencesIn } from "./workload-spec/secrets.ts";
+
+export const memberSecretUsers: SecretGrant = {
+  pathsFor: () => [],
+  usersOf(world, path) {
+    if (purposeOf(path) === undefined) return [];
+    const naming = (kind: string, rows: Iterable<Stored>): readonly string[] =>
+      [...rows].flatMap(({ id, row }) =>
+        referencesIn([JSON.stringify(row)], null).some((one) => one.path === path) ? `${kind} ${id}` : [],
+      );
+    return [
+      ...naming("feed", world.all(feeds)),
+      ...naming("store", world.all(secretStores)),
+      ...naming("chassis", world.all(chassisTable)),
+      ...world.by(fencings, "secret", path).map(({ id }) => `the fencing of ${id}`),
+    ];
+  },
+};
