@@ -1,5 +1,6 @@
 /** Every reason for which an agent may have a secret. A noun whose agents need secrets adds one line. */
 import { certificateGrant } from "./certificate/grant.ts";
+import { memberSecretUsers } from "./member-secret-users.ts";
 import { workloadGrant, type SecretGrant } from "./secret/grants.ts";
 import { volumeJobGrant } from "./volume-job/grant.ts";
 
@@ -8,4 +9,5 @@ export const secretGrants: readonly SecretGrant[] = [
   workloadGrant,
   certificateGrant,
   volumeJobGrant,
+  memberSecretUsers,
 ];

@@ -9,9 +9,12 @@ import { members } from "../node/state.ts";
 import type { Fencing, FencingEvent } from "./events.ts";
 import { addressesOf, type Level } from "./levels.ts";
 
-export const fencings: Table<Fencing, "switch"> = {
+export const fencings: Table<Fencing, "secret" | "switch"> = {
   name: "fencing",
-  indexes: { switch: ({ levels }) => [...new Set(levels?.flatMap(addressesOf))] },
+  indexes: {
+    secret: ({ levels }) => [...new Set(JSON.stringify(levels).match(/(?<=\$\{secrets:)[^@#}]+/g))],
+    switch: ({ levels }) => [...new Set(levels?.flatMap(addressesOf))],
+  },
 };
 
 export const evolveFencing = (_row: Fencing | undefined, event: FencingEvent): Fencing | undefined =>

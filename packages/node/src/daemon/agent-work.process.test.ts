@@ -106,7 +106,8 @@ describe("a process on a node", () => {
     [{ command: ["./nothing"] }, "./nothing is missing or not executable"],
     [
       { environment: { A: "${secrets:db}" } },
-      "the file secrets/tenants/acme/db is not in the agent's data folder; see: aether secret set --help",
+      "the cluster has no secret tenants/acme/db, and the file secrets/tenants/acme/db is not in the agent's data folder; " +
+        "see: aether secret set --help",
     ],
     [{ environment: { A: "${secrets:a/../../../db}" } }, "${secrets:a/../../../db} is no path of a secret"],
   ])("is refused with %j", async (template, message) => {
