@@ -5,9 +5,11 @@ import type { Identity } from "@aether/core/kernel/event";
 import { PlacementStopOrdered } from "@aether/core/placement/events";
 import { placements } from "@aether/core/placement/state";
 import { registry } from "@aether/core/registry";
+import { releaseOf, rolloutOf } from "@aether/core/release/testing/releases";
 import { ownEvents } from "@aether/core/scheduler/visibility";
 import { defaultPolicy, execRefusal } from "@aether/core/tenant/policy";
 import { memberOf, operator } from "@aether/core/testing/rules-bench";
+import { inTenant } from "@aether/core/workload-spec/secrets";
 import { GiB, specOf } from "@aether/core/workload-spec/testing/specs";
 import { isNameOf, isPrincipalName } from "../identity/certificate-identity.ts";
 import { Market, memory } from "./testing/market.ts";
@@ -72,14 +74,48 @@ describe("a tenant's people", () => {
   it.each([{ tenant: "bank" }, {}])("reach nothing of %j with any command that is open to them", async (owner) => {
     await m.run("web", owner, { volumes: [{ name: "data", path: "data", sizeBytes: GiB, driver: "folder" }] });
     tag("tenant" in owner ? "app@bank" : "app");
-    const ids: Record<string, string> = { workload: "web", volume: "web.0.data", "volume-job": "web.0.data", artifact: digest };
-    const fields: Record<string, object> = { PromoteVolume: { maxLossMs: 0 }, RequestVolumeJob: { task: { kind: "snapshot" } } };
-    const answers = registry.nouns.flatMap(({ name, commands }) =>
-      commands.flatMap(({ type, tenants }) =>
-        tenants === undefined || type === "DeclareWorkload" ? [] : ask(type, ids[name]!, fields[type]).split(":")[0],
-      ),
+    const secret = inTenant("db", "tenant" in owner ? owner.tenant : null);
+    const sealed = { keyId: "0".repeat(16), data: "A".repeat(40) };
+    const { number: _number, ...release } = releaseOf(1);
+    const content = { ...release, spec: specOf({}, { ...container, ports: release.spec.template.ports }) };
+    const services = [{ name: "api", content, settings: { instances: 1, minAvailable: null, rollout: rolloutOf() } }];
+    m.must("SetSecret", secret, { sealed });
+    m.must("DeployApplication", "api", { ...owner, services });
+    m.must("RequestVolumeJob", "web.0.data", { task: { kind: "snapshot" } });
+    const ids: Record<string, string> = {
+      workload: "web",
+      volume: "web.0.data",
+      "volume-job": "web.0.data",
+      artifact: digest,
+      secret,
+      "app-service": "api",
+      deployment: "api.1",
+    };
+    const fields: Record<string, object> = {
+      PromoteVolume: { maxLossMs: 0 },
+      RequestVolumeJob: { task: { kind: "snapshot" } },
+      SetSecret: { sealed },
+      RemoveSecret: { force: true },
+      ScaleService: { total: 2, cause: "a test" },
+    };
+    const creating = ["DeclareWorkload", "DeployApplication"];
+    const open = registry.nouns.flatMap(({ name, commands }) =>
+      commands.flatMap((rule) => (rule.tenants === undefined || creating.includes(rule.type) ? [] : { rule, thing: ids[name]! })),
     );
-    expect(answers).toEqual(Array.from({ length: 10 }, () => "not_found"));
+    expect(open.length).toBeGreaterThanOrEqual(20);
+    for (const { rule, thing } of open) {
+      const { type } = rule;
+      const id = type === "CancelVolumeJob" ? m.events("VolumeJobRequested")[0]!.id : thing;
+      const refusal = ask(type, id, fields[type]);
+      expect(refusal, type).toMatch(/^not_found/);
+      // The thing exists: an operator of the cluster gets another answer.
+      const decision = rule.decide(m.world, { type, id, ...fields[type] }, { actor: operator, at: 0, bits: "0".repeat(32) });
+      expect("rejected" in decision ? `${decision.reason}: ${decision.message}` : "ok", type).not.toBe(refusal);
+    }
+    for (const application of ["api", "mine"])
+      expect(ask("DeployApplication", application, { services })).toBe("conflict: the name api is taken");
+    const renamed = services.map((service) => ({ ...service, name: "own" }));
+    expect(ask("DeployApplication", "mine", { tenant: "bank", services: renamed })).toMatch(/^forbidden/);
     expect(declare()).toBe("conflict: the name web is taken");
   });
 
