@@ -5,6 +5,7 @@ import { request } from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
 import { calculateJwkThumbprint, FlattenedSign } from "jose";
 import type { AcmeServer } from "@aether/core/certificate/events";
+import { trustSystemAuthorities } from "../identity/system-authorities.ts";
 
 export interface AcmeOrder {
   readonly server: AcmeServer;
@@ -25,6 +26,7 @@ interface Resource extends Partial<Record<"newNonce" | "newAccount" | "newOrder"
   readonly url?: string;
   readonly token?: string;
   readonly error?: Resource;
+  readonly contact?: readonly string[];
   readonly authorizations?: readonly string[];
   readonly challenges?: readonly Resource[];
 }
@@ -43,6 +45,7 @@ const pollMs = { first: 200, max: 10_000 };
 /** Resolves with chain and key as PEM. Rejects with the server's own words. */
 export async function obtainCertificate(order: AcmeOrder): Promise<string> {
   const { server, host } = order;
+  if (server.ca === null) trustSystemAuthorities();
   const session = new Session(order);
   const { newOrder } = await session.open();
   const placed = await session.post(newOrder, { identifiers: [{ type: "dns", value: host }] });
@@ -65,7 +68,10 @@ export async function obtainCertificate(order: AcmeOrder): Promise<string> {
   await session.post(placed.body.finalize, { csr: Buffer.from(csr.rawData).toString("base64url") });
   const { certificate } = await session.awaitStatus(placed.headers.location, "valid");
   const key = x509.PemConverter.encode(await webcrypto.subtle.exportKey("pkcs8", keys.privateKey), "PRIVATE KEY");
-  return `${(await session.post(certificate)).text}\n${key}\n`;
+  const { text: chain } = await session.post(certificate);
+  // A key in the chain would take the place of ours (RFC 8555, 11.4).
+  if (/-----BEGIN (?!CERTIFICATE-----)/.test(chain)) throw new Error("the ACME server's chain holds more than certificates");
+  return `${chain}\n${key}\n`;
 }
 
 class Session {
@@ -88,8 +94,12 @@ class Session {
     const { body } = await this.#send("GET", directory);
     if (typeof body.newAccount !== "string") throw new Error(`${directory} is no ACME directory`);
     this.#newNonce = body.newNonce;
-    const account = { termsOfServiceAgreed: true, ...(email !== null && { contact: [`mailto:${email}`] }) };
-    this.#account = (await this.post(body.newAccount, account)).headers.location;
+    const contact = email === null ? [] : [`mailto:${email}`];
+    const account = await this.post(body.newAccount, { termsOfServiceAgreed: true, ...(email !== null && { contact }) });
+    this.#account = account.headers.location;
+    // For an account that exists, the server has ignored those fields (RFC 8555, 7.3.1). Some servers keep no contacts.
+    const known = account.body.contact ?? contact;
+    if (String(known) !== String(contact)) await this.post(this.#account, { contact });
     return body;
   }
 
@@ -133,7 +143,7 @@ class Session {
     let text = "";
     for await (const part of response.setEncoding("utf8"))
       if ((text += String(part)).length > replyCharsMax) throw new Error("the ACME server's answer is too long");
-    this.#nonce = response.headers["replay-nonce"]?.toString();
+    this.#nonce = /^[\w-]+$/.exec(response.headers["replay-nonce"]?.toString() ?? "")?.[0];
     const isJson = text !== "" && response.headers["content-type"]?.includes("json") === true;
     return {
       status: response.statusCode ?? 0,
