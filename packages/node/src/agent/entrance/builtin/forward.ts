@@ -67,9 +67,8 @@ class Attempts implements Use {
 export function forwardRequest(request: IncomingMessage, response: ServerResponse, { pool, cookie }: Destination): void {
   const began = performance.now();
   const headers = requestHeaders(request);
-  const hasBody = request.headers["transfer-encoding"] !== undefined || Number(request.headers["content-length"] ?? 0) > 0;
   // A request that may have had an effect is never sent twice.
-  const mayRepeat = !hasBody && (request.method === "GET" || request.method === "HEAD");
+  const mayRepeat = !hasBody(request) && (request.method === "GET" || request.method === "HEAD");
   let outgoing: ClientRequest | undefined;
   const fail = (how: OwnAnswer): void => {
     if (attempts.isOver) return;
@@ -112,7 +111,7 @@ export function forwardRequest(request: IncomingMessage, response: ServerRespons
       whenConnected(socket, () => {
         isSent = true;
         own.setTimeout(proxyTimesMs.silence, () => own.destroy(((isSilent = true), new Error("timeout"))));
-        if (hasBody) request.pipe(own);
+        if (hasBody(request)) request.pipe(own);
         else own.end();
       }),
     );
@@ -240,6 +239,9 @@ const guarded =
       otherwise();
     }
   };
+
+export const hasBody = ({ headers }: IncomingMessage): boolean =>
+  headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0;
 
 export const clientAddress = (socket: Socket): string => (socket.remoteAddress ?? "").replace(/^::ffff:(?=\d+\.)/, "");
 

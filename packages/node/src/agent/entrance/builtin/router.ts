@@ -76,7 +76,11 @@ export class Router {
   }
 
   ofRequest(request: IncomingMessage): Destination | OwnAnswer {
-    const [, path = ""] = /^(?:[a-z]+:\/\/[^/?]*)?([^?]*)/i.exec(request.url ?? "") ?? [];
+    const [, authority, path = ""] = /^(?:[a-z]+:\/\/([^/?]*))?([^?]*)/i.exec(request.url ?? "") ?? [];
+    // The instance must not read another host than the one that it was chosen by (RFC 9112, 3.2).
+    const hosts = request.headersDistinct["host"] ?? [];
+    const named = (authority ?? hosts[0])?.toLowerCase();
+    if (hosts.some((host) => host.toLowerCase() !== named)) return { status: 400, text: "the request names two hosts\n" };
     if (path === healthPath) return { status: 200, text: `${ownAnswers.healthy}\n` };
     const proof = path.startsWith(challengePath) ? this.#challenges.get(path.slice(challengePath.length)) : undefined;
     if (proof !== undefined) return { status: 200, text: proof };

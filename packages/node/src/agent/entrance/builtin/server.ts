@@ -16,7 +16,7 @@ import { proxyTimesMs } from "../own-paths.ts";
 import { normalPem } from "../pem.ts";
 import type { ProxyTable } from "../ports.ts";
 import { controlSocket, type Order } from "./client.ts";
-import { answer, answerRaw, clientAddress, forwardConnection, forwardRequest, forwardUpgrade } from "./forward.ts";
+import { answer, answerRaw, clientAddress, forwardConnection, forwardRequest, forwardUpgrade, hasBody } from "./forward.ts";
 import { Router } from "./router.ts";
 
 const connectionsMax = 50_000;
@@ -25,6 +25,8 @@ const httpOptions = {
   headersTimeout: proxyTimesMs.header,
   requestTimeout: 0,
   noDelay: true,
+  // Any other offer is ignored (RFC 9110, 7.8). A tunnel of HTTP/2 would carry requests past the routes.
+  shouldUpgradeCallback: (request: IncomingMessage) => !hasBody(request) && !/\bh2c\b/i.test(request.headers.upgrade ?? ""),
 };
 
 /** Resolves when it was told to finish, and its last connection has ended. */
