@@ -19,7 +19,8 @@ export const headline = (shown: ScalingShown): string =>
 export function scalingText(shown: ScalingShown, columns: number | undefined): string {
   const { service, total, floor, ceiling, policy, scaled, live } = shown;
   const lines = [
-    `${service} has ${counted(total, "instance")}${live === null ? "" : `, ${live.ready} ready`}${ceiling === null ? "" : ` (floor ${floor}, ceiling ${ceiling})`}`,
+    `${service} has ${counted(total, "instance")}${live === null ? "" : `, ${live.ready} ready`}` +
+      (ceiling === null ? "" : ` (floor ${floor}, ceiling ${ceiling})`),
     `now          ${why(shown)}`,
     ...(scaled === null ? [] : [`last change  ${momentText(scaled.at)} by ${scaled.by}: ${printable(scaled.cause)}`]),
   ];

@@ -33,7 +33,9 @@ export const serviceRules = [
         );
       if (total < floor)
         return reject("conflict", `${id} has a floor of ${floor} instances`, `aether scale ${id} --instances N sets it`);
-      if (total === row.total && floor === row.floor) return { events: [] };
+      // Scaling may have decided just before an operator stopped the service.
+      const isLate = row.total === 0 && actor.role === "member" && floor === 0;
+      if (isLate || (total === row.total && floor === row.floor)) return { events: [] };
       const refusal = total > row.total && row.stable !== null ? specRefusal(world, actor, row.stable.spec) : null;
       return refusal ?? { events: [ServiceScaled.of(id, { total, floor, cause })] };
     }),

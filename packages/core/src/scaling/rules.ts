@@ -54,8 +54,9 @@ export const loadText = (rule: TargetRule, summary: Summary): string =>
   rule.text(rule.load(summary) / Math.max(1, summary.ready));
 
 export const targetFigures = (rule: TargetRule, policy: ScalingPolicy, summary: Summary): string =>
-  `${loadText(rule, summary)} on each of ${rounded(summary.ready)} ready over ${seconds(summary.windowMs)}, target ${rule.text(rule.target(policy) ?? 0)}` +
-  `, need ${rounded(needBy(rule, policy, summary))}`;
+  `${loadText(rule, summary)} on each of ${rounded(summary.ready)} ready over ${seconds(summary.windowMs)}` +
+  `, target ${rule.text(rule.target(policy) ?? 0)}, need ${rounded(needBy(rule, policy, summary))}`;
 
 export const limitFigures = (rule: LimitRule, policy: ScalingPolicy, summary: Summary): string =>
-  `${rule.bad(summary)} of ${summary.requests} requests ${rule.text(policy)} in ${seconds(summary.windowMs)}, limit ${percent(rule.limit(policy) ?? 0)}`;
+  `${rule.bad(summary)} of ${summary.requests} requests ${rule.text(policy)} in ${seconds(summary.windowMs)}` +
+  `, limit ${percent(rule.limit(policy) ?? 0)}`;

@@ -6,11 +6,18 @@ import { serviceBackup } from "@aether/core/application/restore";
 import { services } from "@aether/core/application/state";
 import { planRestore } from "@aether/core/backup/plan";
 import { registry } from "@aether/core/registry";
-import { readyCluster } from "@aether/core/testing/rules-bench";
+import { memberOf, readyCluster } from "@aether/core/testing/rules-bench";
 import { specOf } from "@aether/core/workload-spec/testing/specs";
 import { serviceText, servingSite, Site } from "./testing/site.ts";
 
 const scale = (total: number, id = "web") => ({ type: "ScaleService", id, total, floor: total, cause: "a test" });
+
+it("a decision of scaling that was under way does not revive a service that was set to 0", async () => {
+  const site = await servingSite();
+  site.try(scale(0));
+  site.must("ScaleService", "web", { total: 6, cause: "cpu" }, memberOf("n1"));
+  expect(site.world.get(services, "web")?.row.total).toBe(0);
+});
 
 describe("deploying", () => {
   it("releases nothing for an unchanged blueprint, a dry run, or a change of routes", async () => {
