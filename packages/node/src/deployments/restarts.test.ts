@@ -1,0 +1,65 @@
+/** What takes an instance down outside of a shift of traffic. */
+import { describe, expect, it } from "vitest";
+import { placements } from "@aether/core/placement/state";
+import { specOf } from "@aether/core/workload-spec/testing/specs";
+import { serviceText, servingSite, type Site } from "./testing/site.ts";
+
+const listed = (site: Site) => site.routing()?.sides.flatMap(({ instances }) => instances.map(({ id }) => id)) ?? [];
+
+/** All instances keep a connection. Gives those that were ordered down, and fails if the entrance used one at that time. */
+function watch(site: Site): readonly string[] {
+  const down: string[] = [];
+  for (const id of listed(site)) site.busy.add(id);
+  site.onEntry = () => {
+    for (const { type, id } of site.entries.at(-1) ?? []) {
+      if (type !== "PlacementRestartOrdered" && type !== "PlacementStopOrdered") continue;
+      down.push(id);
+      if (site.busy.has(id) || listed(site).includes(id)) site.logged.push(`${id} goes down while the entrance uses it`);
+    }
+  };
+  return down;
+}
+
+describe("an instance is drained first, one at a time", () => {
+  it("for a restart, as a changed secret orders it, across a change of leader", async () => {
+    const site = await servingSite();
+    const down = watch(site);
+    await site.order("RestartWorkload", "web-r1");
+    site.changeLeader();
+    await site.pass(5_000);
+    expect([down, site.split()]).toEqual([[], "web-r1 100% ×3"]);
+    site.busy.clear();
+    await site.pass(5_000);
+    expect([new Set(down).size, site.split()]).toEqual([4, "web-r1 100% ×4"]);
+  });
+
+  it("for a release in place", async () => {
+    const inPlace = 'in_place = true\ndeployment.strategy = "immediate"';
+    const site = await servingSite(serviceText(1, inPlace));
+    const down = watch(site);
+    await site.deploy(serviceText(2, inPlace));
+    expect([down, site.split()]).toEqual([[], "web 100% ×3"]);
+    site.busy.clear();
+    await site.pass(30_000);
+    expect([down.length, site.split(), site.deployment("web.2").state]).toEqual([4, "web 100% ×4", "completed"]);
+  });
+});
+
+it("the only instance restarts at once: a drain would only lengthen the outage", async () => {
+  const site = await servingSite(serviceText(1).replace("instances = 4", "instances = 1"));
+  for (const id of listed(site)) site.busy.add(id);
+  await site.order("RestartWorkload", "web-r1");
+  expect([site.events("PlacementRestartOrdered").length, site.split()]).toEqual([1, "web-r1 100% ×1"]);
+});
+
+it("an instance with a fixed port keeps off an entrance that listens there", async () => {
+  const site = await servingSite(serviceText(1).replace('{ host = "web.example.com" }', "{ port = 5432 }"));
+  site.box("edge").lacks = {};
+  for (const host of [443, 5_432, 5_433])
+    await site.run(
+      `on-${host}`,
+      { constraints: { ...specOf().constraints, nodes: ["edge"] } },
+      { ports: [{ name: "p", protocol: "tcp", host }] },
+    );
+  expect(site.world.by(placements, "node", "edge").map(({ row }) => row.workload)).toEqual(["on-5433"]);
+});
