@@ -17,6 +17,7 @@ export interface Doomed {
   readonly clusterId: string | null;
   /** How many instances there should be at most. */
   readonly expected: number;
+  readonly entranceBalancers?: readonly string[];
 }
 
 /** What would be deleted, as the vendor shows it now. */
@@ -41,6 +42,10 @@ export async function lookAtDoomed(doomed: Doomed, shell: Shell): Promise<Doom> 
   return { instances: found, certificates: listed, loadBalancer: doomed.settings.loadBalancer };
 }
 
+export const balancersOf = ({ settings: { loadBalancer }, entranceBalancers = [] }: Doomed): readonly string[] => [
+  ...new Set([...entranceBalancers, ...(loadBalancer === null ? [] : [loadBalancer])]),
+];
+
 const selectorOf = ({ name, clusterId }: Doomed): Labels => ({
   ...clusterLabels(name),
   ...(clusterId === null ? {} : { [labelKeys.clusterId]: clusterId }),
@@ -49,8 +54,8 @@ const selectorOf = ({ name, clusterId }: Doomed): Labels => ({
 /** Targets, instances, certificates; then looks until two lists a consistency window apart are empty. */
 export async function destroyCloud(doomed: Doomed, shell: Shell, say: (text: string) => void): Promise<void> {
   const cloud = cloudProvider(doomed.name, doomed.settings, shell);
-  const { loadBalancer } = doomed.settings;
-  if (loadBalancer !== null && cloud.loadBalancers !== undefined) {
+  for (const loadBalancer of balancersOf(doomed)) {
+    if (cloud.loadBalancers === undefined) break;
     say(`taking the nodes out of ${loadBalancer}`);
     await provider(cloud.loadBalancers.reconcile(loadBalancer, selectorOf(doomed), [])).catch(ignoreAbsent);
   }

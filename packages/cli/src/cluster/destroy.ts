@@ -20,6 +20,7 @@ import { readIfThere } from "@aether/cloud/local/durable-file";
 import { localAgentProvider, localProvider, withClusterLock } from "../provider/local-cluster.ts";
 import { provider } from "../provider/provider-call.ts";
 import { countDoomedAgents } from "./doomed-agents.ts";
+import { doomedBalancers } from "./doomed-balancers.ts";
 import { doomedWork } from "./doomed-work.ts";
 
 /** `aether cluster destroy [NAME]`. Interrupted, it is finished by running it again: the journal goes last. */
@@ -52,7 +53,13 @@ export const run: Run = async (call, shell) => {
     const nodes = journal?.identity?.nodes.length ?? plan?.size ?? 0;
     const clusterId = journal?.identity?.clusterId ?? null;
     const ours: Ours = { folder, journal, isHere: text !== null, work };
-    return destroyInCloud(call, shell, { name, settings, clusterId, expected: atMost ?? nodes + agents }, ours);
+    const entranceBalancers = await doomedBalancers(shell.home, name);
+    return destroyInCloud(
+      call,
+      shell,
+      { name, settings, clusterId, expected: atMost ?? nodes + agents, entranceBalancers },
+      ours,
+    );
   }
   if (text === null) {
     await forgetCluster(shell.home, name);
@@ -117,14 +124,14 @@ async function destroyInCloud(
   doomed: Doomed,
   { folder, journal, isHere, work }: Ours,
 ): Promise<number> {
-  const { destroyCloud, lookAtDoomed } = await import("../cloud/cloud-destroy.ts");
+  const { balancersOf, destroyCloud, lookAtDoomed } = await import("../cloud/cloud-destroy.ts");
   const { name } = doomed;
   const doom = await lookAtDoomed(doomed, shell);
   const names = doom.instances.map((instance) => instance.name);
   if (names.length === 0 && call.integer("at-most") === undefined) refuseUnseen(journal, doomed.settings.provider);
   if (call.switched("dry-run")) {
     const shown = { name, provider: doomed.settings.provider, dryRun: true, ...shownDoom(doom) };
-    printResult(call, shell, shown, doomText(name, doomed.settings.provider, doom));
+    printResult(call, shell, shown, doomText(name, doomed.settings.provider, doom, balancersOf(doomed)));
     return exit.done;
   }
   const what = `this deletes ${counted(names.length, "instance")} of cluster ${name} at ${doomed.settings.provider}, with all data, secret and keys`;
@@ -177,11 +184,11 @@ const shownDoom = ({ instances, certificates, loadBalancer }: Doom) => ({
   loadBalancer,
 });
 
-function doomText(name: string, cloud: string, { instances, certificates, loadBalancer }: Doom): string {
+function doomText(name: string, cloud: string, { instances, certificates }: Doom, balancers: readonly string[]): string {
   const lines = [
     ...instances.map((instance) => `  instance ${instance.name} (${instance.id}, ${instance.rawState})`),
     ...certificates.map((certificate) => `  certificate ${certificate.name} (${certificate.ref})`),
-    ...(loadBalancer === null ? [] : [`  the nodes' places in load balancer ${loadBalancer}, which stays`]),
+    ...balancers.map((balancer) => `  the nodes' places in load balancer ${balancer}, which stays`),
   ];
   return lines.length === 0 ? `${name} has nothing at ${cloud}` : `would delete at ${cloud}:\n${lines.join("\n")}`;
 }

@@ -11,11 +11,13 @@ import { deploymentId, workloadName, type Content, type Release } from "../relea
 import { fastRollout } from "../release/rollout.ts";
 import { removeRouting, setRouting } from "../routing/change.ts";
 import { drainedOf } from "../routing/confirmation.ts";
+import type { Routing } from "../routing/spec.ts";
 import { routings } from "../routing/state.ts";
+import { planOf } from "../scheduler/plan.ts";
 import { workloads } from "../workload/state.ts";
 import { ServiceRemoved, ServiceRestoreBegun } from "./events.ts";
 import { progressOf } from "./progress.ts";
-import { sidesOf, type Sides } from "./sides.ts";
+import { sidesOf } from "./sides.ts";
 import { services, type Service } from "./state.ts";
 import { routingOf } from "./traffic-plan.ts";
 import { hasOnly, workloadEventsOf } from "./workload-plan.ts";
@@ -39,20 +41,29 @@ export function planService(world: World, service: Service, now: number): Servic
   };
   const sides = sidesOf(world, service);
   const { deployment } = sides;
-  const { events: routed, fault: routesFault } = routingEventsOf(world, service, sides);
+  const afterDrain = sides.running.flatMap(({ workload: name }) => {
+    const workload = world.get(workloads, name);
+    const plan = workload?.row.spec.service === service.id ? planOf(world, workload, now) : undefined;
+    isDue(plan?.againAt ?? Infinity);
+    return plan?.afterDrain ?? [];
+  });
+  const leaving = afterDrain.map(({ id }) => id);
+  const drained = drainedOf(world, service.id, leaving);
+  const takeDowns = afterDrain.filter(({ id }) => drained.includes(id));
+  const { events: routed, fault: routesFault } = routingEventsOf(world, service, routingOf(world, service, sides, leaving));
   const next =
     deployment === undefined
       ? betweenDeployments(world, service)
       : progressOf({ world, now, service, sides, deployment, isRouted: routed.length === 0, routesFault, isDue });
-  return { events: [...routed, ...workloadEventsOf(world, service, sides.running), ...next], againAt };
+  return { events: [...routed, ...takeDowns, ...workloadEventsOf(world, service, sides.running), ...next], againAt };
 }
 
 function routingEventsOf(
   world: World,
   service: Service,
-  sides: Sides,
+  wanted: Routing,
 ): { readonly events: readonly DomainEvent[]; readonly fault?: string } {
-  const [wanted, stored] = [routingOf(world, service, sides), world.get(routings, service.id)?.row.routing];
+  const stored = world.get(routings, service.id)?.row.routing;
   if (wanted.routes.length === 0 && (stored?.routes.length ?? 0) === 0) {
     const ids = world
       .by(workloads, "service", service.id)

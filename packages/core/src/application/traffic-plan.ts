@@ -11,7 +11,13 @@ import type { Service } from "./state.ts";
 /** With the value `stable` or `candidate` it chooses a request's side. */
 export const sideHeader = "x-aether-side";
 
-export function routingOf(world: World, { id, row }: Service, { deployment, stable, running, split }: Sides): Routing {
+/** `leaving`: placements that are to be drained although they are ready. */
+export function routingOf(
+  world: World,
+  { id, row }: Service,
+  { deployment, stable, running, split }: Sides,
+  leaving: readonly string[],
+): Routing {
   const [first, second] = running;
   const { drain = defaultDrain, concurrency = 0 } = (first ?? stable)?.release ?? {};
   // A candidate's new routes are claimed from the start, so that nobody takes them before it completes.
@@ -20,7 +26,7 @@ export function routingOf(world: World, { id, row }: Service, { deployment, stab
   const sides = running.map((side) => ({
     name: side.workload,
     weight: second === undefined ? whole : side === second ? (split ?? 0) : whole - (split ?? 0),
-    instances: isHidden ? [] : listed(world, id, side),
+    instances: isHidden ? [] : listed(world, id, side).filter((instance) => !leaving.includes(instance.id)),
   }));
   const plain = {
     tenant: row.tenant,

@@ -1,15 +1,21 @@
 /** For the rules of other nouns: the events that change a routing, or why it cannot be so. */
+import { isIpAddress } from "../entrance/settings.ts";
 import { entrances } from "../entrance/state.ts";
+import { parseAddress } from "../kernel/address.ts";
 import { isSameJson } from "../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
+import { joinedMembers } from "../node/state.ts";
+import { dynamicPorts } from "../workload-spec/needs.ts";
 import { RoutingRemoved, RoutingSet } from "./events.ts";
 import { anyHost, instancesMax, isHttp, routeText, wholeWeight, type HttpRoute, type Route, type Routing } from "./spec.ts";
 import { routings, routingsMax } from "./state.ts";
 
 /** Below it lie the ports of the node's own services. */
 const tenantPortMin = 1_024;
+/** Each may cost a listener on every entrance, or a certificate and its secret. */
+const tenantRoutesMax = 256;
 const see = "choose another, or see: aether routes list";
 
 /** No events if it is so already. Call it once for an id in one decision. */
@@ -43,6 +49,9 @@ export function routesRefusal(
 ): Rejection | undefined {
   const twice = firstRepeated(routes.map(routeText));
   if (twice !== undefined) return reject("invalid", `the route ${twice} is there twice`, "remove one");
+  const others = tenant === null ? [] : world.by(routings, "tenant", tenant).filter((other) => other.id !== id);
+  if (others.reduce((sum, { row }) => sum + row.routing.routes.length, routes.length) > tenantRoutesMax)
+    return reject("too_many", `a tenant has at most ${tenantRoutesMax} routes`, "remove some first");
   for (const route of routes) {
     const refusal = isHttp(route)
       ? hostRefusal(world, id, { tenant, routes }, route)
@@ -56,6 +65,8 @@ function hostRefusal(world: World, id: string, own: Pick<Routing, "tenant" | "ro
   const { host, path, tls } = route;
   if (host === anyHost && own.tenant !== null)
     return reject("forbidden", "a tenant's route must name its host", "give it a host");
+  if (own.tenant !== null && (host === "localhost" || isIpAddress(host)))
+    return reject("forbidden", `a tenant cannot have the host ${host}`, "give it a DNS name of your own");
   if (host === anyHost && tls !== undefined) return reject("invalid", "a route with TLS must name its host", "give it a host");
   const onHost = (routes: readonly Route[]) => routes.filter(isHttp).filter((other) => other.host === host);
   const others = world.by(routings, "host", host).filter((other) => other.id !== id);
@@ -71,7 +82,12 @@ function hostRefusal(world: World, id: string, own: Pick<Routing, "tenant" | "ro
 function portRefusal(world: World, id: string, tenant: string | null, port: number): Rejection | undefined {
   if (tenant !== null && port < tenantPortMin)
     return reject("forbidden", `a tenant cannot have port ${port}`, `choose one from ${tenantPortMin} on`);
-  const isTaken = world.by(routings, "port", String(port)).some((other) => other.id !== id);
+  if (tenant !== null && port >= dynamicPorts[0] && port <= dynamicPorts[1])
+    return reject("forbidden", `the ports ${dynamicPorts.join(" to ")} are for instances`, "choose another");
+  // A proxy asks for a taken port again and again, so it would get a member's at that member's next restart.
+  const isTaken =
+    world.by(routings, "port", String(port)).some((other) => other.id !== id) ||
+    (tenant !== null && joinedMembers(world).some(({ address }) => parseAddress(address)?.port === port));
   return isTaken || world.countBy(entrances, "port", String(port)) > 0
     ? reject("conflict", `port ${port} is taken`, see)
     : undefined;

@@ -143,8 +143,10 @@ export class WorkloadAuction {
   #barOf(node: string, siblings: number, { avoid }: Vacancy): Reason | null {
     if (avoid.includes(node)) return { reason: "avoided" };
     if (siblings > 0 && this.#spec.spread?.strict === true) return { reason: "spread" };
-    for (const port of this.#ports)
+    for (const port of this.#ports) {
       if (this.#batch.ledger.isPortTaken(node, port)) return { reason: "port", detail: `another instance has ${port}` };
+      if (this.#batch.ledger.isEntrancePort(node, port)) return { reason: "port", detail: `the entrance has ${port}` };
+    }
     return null;
   }
 

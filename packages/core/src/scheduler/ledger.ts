@@ -2,6 +2,7 @@
 import type { Reason } from "../auction/reasons.ts";
 import { noReservation, plus, type Reservation } from "../bid/protocol.ts";
 import { unitBytes } from "../bid/score.ts";
+import { entrances } from "../entrance/state.ts";
 import type { World } from "../kernel/world.ts";
 import { placements } from "../placement/state.ts";
 import { tenants } from "../tenant/state.ts";
@@ -78,6 +79,13 @@ export class Ledger {
 
   isPortTaken(node: string, port: string): boolean {
     return this.#ports.has(`${node}:${port}`) || this.#world.countBy(placements, "port", `${node}:${port}`) > 0;
+  }
+
+  /** The proxy of an entrance would lose it to the instance at its next start. Routings are given by name. */
+  isEntrancePort(node: string, port: string): boolean {
+    const [settings, [number = "", protocol]] = [this.#world.get(entrances, node)?.row.settings, port.split("/")];
+    if (settings === undefined || protocol !== "tcp") return false;
+    return [settings.httpPort, settings.httpsPort].includes(Number(number)) || this.#world.countBy("routing", "port", number) > 0;
   }
 
   takePort(node: string, port: string): void {

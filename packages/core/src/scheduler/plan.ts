@@ -22,6 +22,8 @@ export interface Plan {
   readonly instances: readonly Instance[];
   /** Any first part of them may be written without the rest. */
   readonly events: readonly DomainEvent[];
+  /** Orders for instances that have traffic. Their service takes them out of its routing, and writes each when it is drained. */
+  readonly afterDrain: readonly DomainEvent[];
   readonly vacancies: readonly Vacancy[];
   /** One for each instance that needs a node and cannot be auctioned. */
   readonly obstacles: readonly Obstacle[];
@@ -41,13 +43,16 @@ export function planOf(world: World, workload: Workload, now: number): Plan {
   const instances = instancesOf(world, workload);
   const planner = new Planner(world, workload, instances, now);
   for (const instance of instances) planner.steer(instance);
-  const { events, vacancies, obstacles } = planner;
+  const { events, vacancies, obstacles, takeDowns } = planner;
+  const afterDrain = drainedFirst(world, workload, instances, takeDowns);
+  events.push(...takeDowns.filter((order) => !afterDrain.includes(order)));
   if (!isSettled(world)) {
     // Where there never was an agent, nothing can be running.
     const isUnplaced = world.count(generations) === 0;
     return {
       instances,
       events: isUnplaced ? cleanUp(world, workload, instances, now) : [],
+      afterDrain: [],
       vacancies: [],
       obstacles: [...obstacles, ...vacancies.map(() => unsettled)],
     };
@@ -56,14 +61,31 @@ export function planOf(world: World, workload: Workload, now: number): Plan {
   return {
     instances,
     events: [...events, ...advanceRun(workload, instances, now), ...cleanUp(world, workload, instances, now)],
+    afterDrain,
     vacancies,
     obstacles,
     againAt: planner.againAt,
   };
 }
 
+/** Not if no other instance would serve: the drain would only lengthen the outage. Routings are given by name, as services are. */
+function drainedFirst(
+  world: World,
+  workload: Workload,
+  instances: readonly Instance[],
+  orders: readonly DomainEvent[],
+): readonly DomainEvent[] {
+  const service = orders.length === 0 ? undefined : ownerOf(world, workload);
+  if (service === undefined || world.get("routing", service.id) === undefined) return [];
+  const ready = new Set(instances.flatMap(({ active }) => active.filter((each) => isReady(world, each)).map(({ id }) => id)));
+  const ofReady = orders.filter(({ id }) => ready.has(id));
+  return ofReady.length < ready.size ? ofReady : [];
+}
+
 class Planner {
   readonly events: DomainEvent[] = [];
+  /** Orders that stop or restart an instance which is still wanted. */
+  readonly takeDowns: DomainEvent[] = [];
   readonly vacancies: Vacancy[] = [];
   readonly obstacles: Obstacle[] = [];
   readonly againAt: number | undefined;
@@ -107,13 +129,13 @@ class Planner {
     const { spec, revision, run } = this.#workload.row;
     const isBehind = current.row.run !== run;
     if (isBehind && current.row.revision !== revision) {
-      if (this.#mayTakeDown(current)) this.#stop(current, "updated");
+      if (this.#mayTakeDown(current)) this.#stop(current, "updated", this.takeDowns);
     } else if (isBehind) {
-      if (this.#mayTakeDown(current)) this.events.push(PlacementRestartOrdered.of(current.id, { run }));
+      if (this.#mayTakeDown(current)) this.takeDowns.push(PlacementRestartOrdered.of(current.id, { run }));
     } else if (spec.type === "service" && this.#mustLeave(current)) {
       if (older.length === 0 && mayOverlap(this.#world, current)) {
         if (this.#surge-- > 0) this.#open(instance);
-      } else if (this.#goesDownWithNode(current) || this.#mayTakeDown(current)) this.#stop(current, "moved");
+      } else if (this.#goesDownWithNode(current) || this.#mayTakeDown(current)) this.#stop(current, "moved", this.takeDowns);
     }
   }
 
@@ -167,8 +189,8 @@ class Planner {
     else this.obstacles.push(found);
   }
 
-  #stop({ id }: Placement, reason: StopReason): void {
-    this.events.push(PlacementStopOrdered.of(id, { reason }));
+  #stop({ id }: Placement, reason: StopReason, orders = this.events): void {
+    orders.push(PlacementStopOrdered.of(id, { reason }));
   }
 }
 

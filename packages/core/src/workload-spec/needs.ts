@@ -25,6 +25,9 @@ export function needsOf(template: Template, tenant: string | undefined): readonl
 /** They take feature level 4. */
 export const hasNameSettings = ({ uses, dns }: Template): boolean => uses !== undefined || dns !== undefined;
 
+/** Nodes give these to instances. They lie below the ports that Linux gives to outgoing connections. */
+export const dynamicPorts = [20_000, 32_000] as const;
+
 export const portKey = (port: number, protocol: string): string => `${port}/${protocol === "udp" ? "udp" : "tcp"}`;
 
 /** A relative path names a file that the workload brings. */

@@ -6,12 +6,10 @@ import { once } from "node:events";
 import { createServer, type Server } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseAddress } from "@aether/core/kernel/address";
-import { portKey } from "@aether/core/workload-spec/needs";
+import { dynamicPorts, portKey } from "@aether/core/workload-spec/needs";
 import type { Template } from "@aether/core/workload-spec/spec";
 import type { Task } from "../runtime/runtime.ts";
 
-/** Below the ports that Linux gives to outgoing connections. */
-const dynamicPorts = [20_000, 32_000] as const;
 const picksMax = 200;
 
 /** This machine's address on its route to the first of these members that has one. Connecting a UDP socket sends nothing. */

@@ -15,6 +15,8 @@ export interface Frame {
 
 /** A key of the table `latency` is pool × this + bucket. */
 export const bucketsPerPool = 32;
+/** A worker that has it ends each connection after its next answer. */
+export const reloadingVariable = "proc.reloading";
 const nobody = 65_534;
 
 export const latencyMap = latencyBoundsMs.map((bound, at) => `${at === 0 ? "" : 0}:${bound} ${at}\n`).join("");
@@ -111,6 +113,7 @@ const httpRules = [
   `http-response set-var(txn.key) var(txn.pool),mul(${bucketsPerPool})`,
   `http-response track-sc0 date(0,ms),sub(txn.began),map_int_int(latency.map,${latencyBoundsMs.length}),add(txn.key) table latency`,
   `http-after-response add-header set-cookie "${visitorCookie}=%[var(txn.fresh)]; ${cookieAttributes}" if { var(txn.fresh) -m found }`,
+  `http-after-response set-header connection close if { var(${reloadingVariable}) -m found } !{ status 101 }`,
   `use_backend healthy if { path ${healthPath} }`,
   `use_backend challenge if { path_beg ${challengePath} } { path,bytes(${challengePath.length}),hex,map(challenges.map) -m found }`,
   "use_backend u%[var(txn.pool)] if { req.hdr(upgrade) -m found }",

@@ -1,4 +1,5 @@
 /** Drives HAProxy in master-worker mode. Only a change of the TCP ports, or more sides than it has pools, takes a reload. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { addTraffic, noTraffic } from "@aether/core/routing/counters";
 import { isHttp } from "@aether/core/routing/plan";
@@ -11,10 +12,13 @@ import type { Cut, Draining, ProxyTable } from "../ports.ts";
 import { waitUntil, type ProxyFolder } from "../proxy-folder.ts";
 import { HaproxyCertificates } from "./certificates.ts";
 import { changesTo, type WorkerState } from "./changes.ts";
-import { bucketsPerPool, configurationOf, latencyMap, type Frame } from "./configuration.ts";
+import { bucketsPerPool, configurationOf, latencyMap, reloadingVariable, type Frame } from "./configuration.ts";
 import { layoutOf, mapNames, type Layout } from "./layout.ts";
 import { Pools, sideKeys } from "./pools.ts";
 import { RuntimeApi, type Stat } from "./runtime-api.ts";
+
+/** Between the notice to busy clients and a reload. */
+const noticeMs = 500;
 
 /** Why the HAProxy on the PATH cannot be used, or null. */
 export async function haproxyObstacle(): Promise<string | null> {
@@ -157,6 +161,9 @@ export class Haproxy implements ProxyProgram {
   async #reload(table: ProxyTable, frame: Frame, layout: Layout): Promise<void> {
     const api = this.#api;
     const before = await api.workerPid();
+    // A reload closes a connection between two requests, and the client's next one would be lost on its way.
+    await api.run(["experimental-mode on", `set var ${reloadingVariable} bool(1)`]);
+    await sleep(noticeMs);
     this.#writeFiles(table, frame, layout);
     [this.#state, this.#mayHaveOldWorkers] = [null, true];
     await api.askMaster("reload").catch(() => undefined);
