@@ -1,0 +1,86 @@
+/** The figures of deployments as markdown, and the goals judged from them. Pure. */
+import { atMost } from "../goals.ts";
+import { highest, median, quantile } from "../statistics.ts";
+import { fixed, markdown, whole } from "../table.ts";
+import { targetsTable, type TargetRow } from "../targets.ts";
+
+export interface Releases {
+  /** For each release: until the last entrance answered from it, and until the log said that all had confirmed it. */
+  readonly switchMs: readonly number[];
+  readonly confirmedMs: readonly number[];
+  readonly requests: number;
+  readonly lost: number;
+}
+
+export interface Share {
+  readonly proxy: string;
+  readonly requests: number;
+  readonly candidate: number;
+}
+
+export interface Round {
+  readonly perSecond: number;
+  /** Of the proxy's processes, for each request. */
+  readonly cpuMicros: number;
+}
+
+export interface Comparison {
+  readonly upstream: string;
+  readonly entrance: readonly Round[];
+  readonly alone: readonly Round[];
+}
+
+export interface DeployData {
+  readonly releases: Releases;
+  readonly shares: readonly Share[];
+  readonly comparisons: readonly Comparison[];
+}
+
+export const splitPercent = 5;
+const ratioMin = 0.95;
+
+export function deployBlock({ releases, shares, comparisons }: DeployData): string {
+  const { switchMs, confirmedMs, requests, lost } = releases;
+  const goals = [
+    atMost("blue-green switch, p99", quantile(switchMs, 0.99), 20, " ms"),
+    atMost(`lost of ${whole(requests)} requests in ${switchMs.length} releases`, lost, 0, ""),
+    ...shares.map(shareGoal),
+    ...comparisons.map(rateGoal),
+  ];
+  const times = Object.entries({ "the last entrance answers from the new release": switchMs, "all have confirmed": confirmedMs });
+  const spread = times.map(([what, ms]) => [what, ...[median(ms), quantile(ms, 0.99), highest(ms)].map((one) => fixed(one, 1))]);
+  const rates = comparisons.flatMap(({ upstream, entrance, alone }) =>
+    Object.entries({ entrance, "HAProxy alone": alone }).map(([name, rounds]) => [
+      upstream,
+      name,
+      whole(median(rounds.map(({ perSecond }) => perSecond))),
+      fixed(median(rounds.map(({ cpuMicros }) => cpuMicros)), 1),
+    ]),
+  );
+  return [
+    targetsTable(goals),
+    markdown([["from the switch's entry until", "median ms", "p99 ms", "worst ms"], ...spread]),
+    markdown([["instance", "through", "requests a second", "proxy's CPU a request, µs"], ...rates]),
+  ].join("\n\n");
+}
+
+/** Each request is a new visitor, so the share is a matter of chance: three standard deviations are allowed. */
+function shareGoal({ proxy, requests, candidate }: Share): TargetRow {
+  const [percent, margin] = [(100 * candidate) / requests, 3 * Math.sqrt((splitPercent * (100 - splitPercent)) / requests)];
+  return {
+    what: `share of ${whole(requests)} requests, ${proxy}`,
+    wanted: `${splitPercent} ± ${fixed(margin, 2)} %`,
+    reached: `${fixed(percent, 2)} %`,
+    verdict: Math.abs(percent - splitPercent) <= margin ? "reached" : "missed",
+  };
+}
+
+function rateGoal({ upstream, entrance, alone }: Comparison): TargetRow {
+  const ratio = median(entrance.map(({ perSecond }, round) => perSecond / (alone[round]?.perSecond ?? Number.NaN)));
+  return {
+    what: `requests a second against HAProxy alone, to ${upstream}`,
+    wanted: `≥ ${ratioMin} ×`,
+    reached: `${fixed(ratio, 2)} ×`,
+    verdict: ratio >= ratioMin ? "reached" : "missed",
+  };
+}

@@ -1,0 +1,80 @@
+/** wrk through an entrance, and through a HAProxy without rules, to the same instance. */
+import { execFile, spawn } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { hostOf, type Site } from "@aether/cli/deploy/trial/site";
+import type { RoutingShown } from "@aether/core/routing/routes";
+import { freePort, get } from "@aether/node/agent/entrance/testing/instance";
+import { processOf } from "@aether/node/agent/runtime/processes";
+import { namesIn, textIn } from "@aether/node/agent/telemetry/reading";
+import type { BenchOptions } from "../options.ts";
+import { cpuMsOf } from "../process-costs.ts";
+import { say } from "../stage.ts";
+import { sum } from "../statistics.ts";
+import type { Comparison, Round } from "./tables.ts";
+
+interface Proxy {
+  readonly port: number;
+  readonly pids: readonly number[];
+}
+
+const defaults = "defaults\n  mode http\n  timeout connect 2s\n  timeout client 60s\n  timeout server 60s\n  http-reuse always\n";
+
+/** Behind a service in Node the instance is the limit. Behind one that costs next to nothing the proxy is. */
+export async function compareWithHaproxy(site: Site, options: BenchOptions): Promise<readonly Comparison[]> {
+  const file = join(site.operator.folder, "fixed.cfg");
+  writeFileSync(
+    file,
+    `${defaults}frontend fixed\n  bind "127.0.0.1:$PORT"\n  http-request return status 200 content-type text/plain string ok\n`,
+  );
+  const program = (await promisify(execFile)("sh", ["-c", "command -v haproxy"])).stdout.trim();
+  const release = { version: 1, instances: 1, deployment: 'healthy_for = "0s"' };
+  const ids = [
+    await site.deploy("node", release),
+    await site.deploy("fixed", { ...release, command: [program, "-n", "200", "-f", file] }),
+  ];
+  for (const id of ids) await site.reaches(id, "completed");
+  return [
+    { upstream: "a service in Node", ...(await compare(site, "node", options)) },
+    { upstream: "a fixed answer", ...(await compare(site, "fixed", options)) },
+  ];
+}
+
+async function compare(site: Site, service: string, { rounds, seconds }: BenchOptions): Promise<Omit<Comparison, "upstream">> {
+  const { routings } = await site.call<{ routings: RoutingShown[] }>("GET", "/v1/routings");
+  const instance = routings.find((each) => each.service === service)!.sides[0]!.instances[0]!;
+  const [file, port] = [join(site.operator.folder, "alone.cfg"), await freePort()];
+  writeFileSync(file, `${defaults}listen alone\n  bind 127.0.0.1:${port}\n  server one ${instance.host}:${instance.port}\n`);
+  const child = spawn("haproxy", ["-db", "-n", "1000", "-f", file], { stdio: "ignore" });
+  try {
+    await site.until("HAProxy listens", () => get({ port }).catch(() => undefined));
+    const { node, port: entrancePort } = site.entrances[0]!;
+    const sides = [
+      { port: entrancePort, pids: haproxiesIn(site.proxyOf(node)!.pid), rounds: new Array<Round>() },
+      { port, pids: [child.pid!], rounds: new Array<Round>() },
+    ] as const;
+    for (const side of sides) await wrk(side, service, 1);
+    for (let round = 1; round <= rounds; round++) {
+      say(`wrk to ${service}, round ${round}`);
+      for (const side of round % 2 === 0 ? sides : sides.toReversed()) side.rounds.push(await wrk(side, service, seconds));
+    }
+    return { entrance: sides[0].rounds, alone: sides[1].rounds };
+  } finally {
+    child.kill("SIGKILL");
+  }
+}
+
+const haproxiesIn = (session: number): readonly number[] =>
+  namesIn("/proc", /^\d+$/)
+    .map(Number)
+    .filter((pid) => processOf(pid)?.session === session && textIn(`/proc/${pid}/comm`) === "haproxy\n");
+
+async function wrk({ port, pids }: Proxy, service: string, seconds: number): Promise<Round> {
+  const before = sum(pids.map(cpuMsOf));
+  const words = ["-t1", "-c32", `-d${Math.ceil(seconds)}`, "-H", `Host: ${hostOf(service)}`, `http://127.0.0.1:${port}/`];
+  const { stdout } = await promisify(execFile)("wrk", words);
+  if (/Non-2xx|Socket errors/.test(stdout)) throw new Error(`wrk has met errors:\n${stdout}`);
+  const [requests, perSecond] = [/(\d+) requests in/, /Requests\/sec: +([\d.]+)/].map((each) => Number(each.exec(stdout)?.[1]));
+  return { perSecond: perSecond!, cpuMicros: (1_000 * (sum(pids.map(cpuMsOf)) - before)) / requests! };
+}

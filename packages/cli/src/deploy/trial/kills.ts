@@ -1,0 +1,75 @@
+/** What the trial kills, and which losses a kill explains. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { RoutingShown } from "@aether/core/routing/routes";
+import { healthPath } from "@aether/node/agent/entrance/own-paths";
+import { get } from "@aether/node/agent/entrance/testing/instance";
+import { isAlive, sendSignal, signalGroup } from "@aether/node/agent/runtime/processes";
+import type { MemberAnswer } from "../../context/api.ts";
+import type { Exchange } from "./load.ts";
+import type { Entrance, Site } from "./site.ts";
+
+/** An instance's time ends when it is known to be dead, a proxy's when the next one answers. */
+export type Kill = { readonly from: number; readonly until: number } & (
+  | { readonly instance: string; readonly isOnly?: true }
+  | { readonly entrance: string }
+);
+
+/** A proxy may write to an idle connection before it has seen that the instance closed it. */
+const noticeMs = 100;
+
+export function explains(kill: Kill, { kind, entrance, instance, began, ended }: Exchange): boolean {
+  if (ended < kill.from || began > kill.until + noticeMs) return false;
+  if ("entrance" in kill) return entrance === kill.entrance;
+  // A GET without an answer is sent to another instance of its side.
+  return instance === undefined ? kind !== "GET" || kill.isOnly === true : instance === kill.instance;
+}
+
+export async function killInstance(site: Site, instance: string): Promise<Kill> {
+  const [target, from] = [site.processOf(instance), Date.now()];
+  if (target === null || !isAlive(target)) throw new Error(`${instance} does not run`);
+  sendSignal(target.pid, "SIGKILL");
+  while (isAlive(target) && Date.now() < from + 10_000) await sleep(5);
+  return { instance, from, until: Date.now() };
+}
+
+/** The times at which a side's only instance has ended by itself, until `isOver`. Each lasts until no entrance lists it. */
+export async function deathsOf(site: Site, service: string, instance: string, isOver: () => boolean): Promise<readonly Kill[]> {
+  const isUnlisted = async (): Promise<boolean> => {
+    const { routings } = await site.call<{ routings: RoutingShown[] }>("GET", "/v1/routings");
+    const { sides = [], behind = [] } = routings.find((each) => each.service === service) ?? {};
+    return behind.length === 0 && !sides.some(({ instances }) => instances.some(({ id }) => id.startsWith(`${instance}.`)));
+  };
+  const deaths = [];
+  for (; !isOver(); await sleep(250)) {
+    const target = site.processOf(instance);
+    let aliveAt = 0;
+    for (; isAlive(target) && !isOver(); await sleep(20)) aliveAt = Date.now();
+    if (aliveAt === 0 || isAlive(target)) continue;
+    await site.until(`${instance} is not listed`, async () => (await isUnlisted()) || Date.now() > aliveAt + 5_000 || undefined);
+    // A large process closes its connections some time before it is gone.
+    deaths.push({ instance, isOnly: true, from: aliveAt - 1_000, until: Date.now() });
+  }
+  return deaths;
+}
+
+export async function killProxy(site: Site, { node, port }: Entrance): Promise<Kill> {
+  const [guard, from] = [site.proxyOf(node), Date.now()];
+  signalGroup(guard, "SIGKILL");
+  await site.until(`the proxy of ${node} is back`, () =>
+    site.proxyOf(node)?.pid === guard?.pid ? undefined : get({ port, path: healthPath }).catch(() => undefined),
+  );
+  return { entrance: node, from, until: Date.now() };
+}
+
+/** Its agent lives on. It explains no loss. */
+export async function killLeader(site: Site): Promise<string> {
+  const leaderOtherThan = (dead = ""): Promise<string> =>
+    site.until("there is a leader", async () => {
+      const node = (await site.call<MemberAnswer>("GET", "/v1/member")).leader?.node;
+      return node === dead ? undefined : node;
+    });
+  const leader = await leaderOtherThan();
+  await site.operator.killMember(leader);
+  await leaderOtherThan(leader);
+  return leader;
+}
