@@ -49,7 +49,8 @@ export async function measureReleases(site: Site, count: number): Promise<Releas
 }
 
 async function firstAnswerOf(version: number, entrance: Entrance): Promise<number> {
-  for (const end = Date.now() + 30_000; Date.now() < end; await pause(1)) if ((await versionAt(entrance, "web")) === version) return Date.now();
+  for (const end = Date.now() + 30_000; Date.now() < end; await pause(1))
+    if ((await versionAt(entrance, "web")) === version) return Date.now();
   throw new Error(`${entrance.node} has not switched to release ${version}`);
 }
 

@@ -39,7 +39,7 @@ export async function deathsOf(site: Site, service: string, instance: string, is
     const { sides = [], behind = [] } = routings.find((each) => each.service === service) ?? {};
     return behind.length === 0 && !sides.some(({ instances }) => instances.some(({ id }) => id.startsWith(`${instance}.`)));
   };
-  const deaths = [];
+  const deaths: Kill[] = [];
   for (; !isOver(); await sleep(250)) {
     const target = site.processOf(instance);
     let aliveAt = 0;

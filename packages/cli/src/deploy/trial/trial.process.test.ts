@@ -1,4 +1,5 @@
 /** The short form of `npm run deploy-trial`. */
+import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { chromiumPath, openBrowser } from "./browser.ts";
 import { Site } from "./site.ts";
@@ -6,14 +7,16 @@ import { control, strategies } from "./stories.ts";
 import { faultsIn, forms, runTrial, type Outcome } from "./trial.ts";
 
 const site = new Site(200);
+let browser: Browser | undefined;
 let outcomes: readonly Outcome[] = [];
 const outcomeOf = (service: string): Outcome => outcomes.find((each) => each.service === service)!;
 
 beforeAll(async () => {
-  const [browser] = await Promise.all([openBrowser(), site.form()]);
-  outcomes = await runTrial(site, forms.short, browser, console.log).finally(async () => browser?.close());
+  await site.form();
+  browser = await openBrowser();
+  outcomes = await runTrial(site, forms.short, browser, console.log);
 }, 500_000);
-afterAll(() => site.stop());
+afterAll(() => Promise.all([site.stop(), browser?.close()]));
 
 it.each(strategies)("%s goes forwards and back, and loses only what was in flight where something was killed", (strategy) => {
   const outcome = outcomeOf(strategy);
