@@ -91,13 +91,17 @@ const planRules = (rule: string, done: string): readonly string[] => [
 ];
 
 const httpRules = [
-  "option forwardfor",
+  // Made into text once for each connection.
+  "tcp-request session set-var(sess.client) src,concat()",
+  "http-request add-header x-forwarded-for %[var(sess.client)]",
   "http-request set-header x-forwarded-proto %[ssl_fc,iif(https,http)]",
   // A request that may have had an effect is never sent twice.
   "http-request disable-l7-retry unless METH_GET",
   "http-request set-var(txn.began) date(0,ms)",
   "http-request set-var(txn.path) path,bytes(0,256),concat(/),hex",
   "http-request set-var(txn.pool) req.fhdr(host),bytes(0,300),field(1,:),rtrim(.),lower,hex,concat(:,txn.path),map_beg(routes.map)",
+  // The usual case ends here: the row is a pool's number. Every plan is longer.
+  "http-request allow if { var(txn.pool) -m len le 6 }",
   "http-request set-var(txn.pool) str(:),concat(,txn.path),map_beg(routes.map) unless { var(txn.pool) -m found }",
   ...planRules("http-request", "allow"),
   "acl ruled var(txn.plan),field(1,:) -m len gt 1",
