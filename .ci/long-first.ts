@@ -7,6 +7,7 @@ const long = [
   "upgrade/upgrade.process",
   "cli/src/database.process",
   "failpoints.process",
+  "trial/trial.process",
   "failing-disk.process",
   "from-backup.process",
   "cloud/lifecycle.process",

@@ -25,6 +25,7 @@ import {
   snapshotTable,
 } from "./table.ts";
 import { targetRows, targetsTable, type Measured } from "./targets.ts";
+import { deployBlock } from "./deploy/tables.ts";
 import { scalingBlock } from "./scaling/tables.ts";
 import { volumesBlock } from "./volumes/tables.ts";
 
@@ -43,6 +44,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   fencing: fencingBlock,
   names: namesBlock,
   volumes: volumesBlock,
+  deploy: deployBlock,
   scaling: scalingBlock,
   failover: failoverTable,
   restart: restartTable,

@@ -4,6 +4,7 @@ import { measureAuctions } from "./auctions/measure.ts";
 import { measureBackup } from "./backup.ts";
 import { measureBringBack } from "./bring-back.ts";
 import { measureClouds } from "./clouds.ts";
+import { measureDeploy } from "./deploy/measure.ts";
 import { measureFailover } from "./failover.ts";
 import { measureFencing } from "./fencing/measure.ts";
 import { measureGrowth } from "./growth.ts";
@@ -29,6 +30,8 @@ export interface Part<P extends PartName = PartName> {
   readonly minutes: number;
   readonly quickMinutes: number;
   readonly scene: Scene | null;
+  /** Another part that is measured whenever this one is. */
+  readonly brings?: PartName;
   readonly measure: (stage: Stage) => Promise<Results[P]>;
 }
 
@@ -123,6 +126,15 @@ export const parts: readonly Part[] = [
     quickMinutes: 0.4,
     scene: null,
     measure: measureVolumes,
+  }),
+  part({
+    name: "deploy",
+    about: "100 releases under load, a 5 % split, an entrance beside HAProxy alone; then scaling (needs haproxy and wrk)",
+    minutes: 2.5,
+    quickMinutes: 0.7,
+    scene: null,
+    brings: "scaling",
+    measure: measureDeploy,
   }),
   part({
     name: "scaling",

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { AgentsData } from "./agents/figures.ts";
 import type { AuctionsData } from "./auctions/figures.ts";
+import type { DeployData } from "./deploy/tables.ts";
 import type { FencingData } from "./fencing/figures.ts";
 import type { NamesData } from "./names/figures.ts";
 import type { SecretsData } from "./secrets/tables.ts";
@@ -235,6 +236,7 @@ export interface Results {
   readonly fencing: FencingData;
   readonly names: NamesData;
   readonly volumes: VolumesData;
+  readonly deploy: DeployData;
   readonly scaling: ScalingData;
   readonly failover: FailoverData;
   readonly restart: RestartData;

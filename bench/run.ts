@@ -63,7 +63,8 @@ function usage(why: string): number {
 }
 
 async function measure({ parts: asked, options }: Request, args: readonly string[]): Promise<number> {
-  const wanted = parts.filter(({ name }) => asked.length === 0 || asked.includes(name));
+  const brought = parts.filter(({ name }) => asked.includes(name)).map(({ brings }) => brings);
+  const wanted = parts.filter(({ name }) => asked.length === 0 || asked.includes(name) || brought.includes(name));
   const minutes = wanted.reduce((total, part) => total + minutesOf(part, options.quick), 0);
   const stage = new Stage(options);
   say(`${wanted.map(({ name }) => name).join(", ")}: about ${Math.ceil(minutes)} minutes. Results go to ${options.out}`);
