@@ -31,15 +31,16 @@ class Attempts implements Use {
   readonly what: Use["what"];
   readonly failed = new Set<Target>();
   readonly cut: () => void;
-  readonly #pool: Pool;
+  pool: Pool;
+  #fallback: Pool | undefined;
   readonly #attempt: (target: Target | null) => void;
   #target: Target | null = null;
   #retries = 0;
   #pause: NodeJS.Timeout | undefined;
   isOver = false;
 
-  constructor(pool: Pool, what: Use["what"], attempt: (target: Target | null) => void, cut: () => void) {
-    [this.#pool, this.what, this.#attempt, this.cut] = [pool, what, attempt, cut];
+  constructor({ pool, fallback }: Destination, what: Use["what"], attempt: (target: Target | null) => void, cut: () => void) {
+    [this.pool, this.#fallback, this.what, this.#attempt, this.cut] = [pool, fallback, what, attempt, cut];
   }
 
   begin = (target: Target | null): void => {
@@ -52,19 +53,26 @@ class Attempts implements Use {
   retry(isAtFault: boolean): boolean {
     if (this.isOver || this.#target === null || this.#retries++ >= retriesMax) return false;
     if (isAtFault) this.failed.add(this.#target);
-    this.#pool.release(this, this.#target);
-    this.#pool.acquire(this);
+    this.pool.release(this, this.#target);
+    if (this.#fallback !== undefined && !this.pool.hasUntried(this)) {
+      // The visitor is served, and the verdict still learns of the failure.
+      this.pool.count(true);
+      [this.pool, this.#fallback] = [this.#fallback, undefined];
+    }
+    this.#target = null;
+    this.pool.acquire(this);
     return true;
   }
 
   end(): void {
     this.isOver = true;
     clearTimeout(this.#pause);
-    this.#pool.release(this, this.#target);
+    this.pool.release(this, this.#target);
   }
 }
 
-export function forwardRequest(request: IncomingMessage, response: ServerResponse, { pool, cookie }: Destination): void {
+export function forwardRequest(request: IncomingMessage, response: ServerResponse, destination: Destination): void {
+  const { cookie } = destination;
   const began = performance.now();
   const headers = requestHeaders(request);
   // A request that may have had an effect is never sent twice.
@@ -73,7 +81,7 @@ export function forwardRequest(request: IncomingMessage, response: ServerRespons
   const fail = (how: OwnAnswer): void => {
     if (attempts.isOver) return;
     if (response.headersSent) return void response.destroy();
-    pool.count(true);
+    attempts.pool.count(true);
     answer(response, how);
   };
   const relay = (incoming: IncomingMessage): void => {
@@ -86,7 +94,7 @@ export function forwardRequest(request: IncomingMessage, response: ServerRespons
       incoming.destroy();
       return fail(broken);
     }
-    pool.count(statusCode >= 500, performance.now() - began);
+    attempts.pool.count(statusCode >= 500, performance.now() - began);
     if (incoming.headers["content-length"] === undefined) response.flushHeaders();
     incoming.on("error", () => response.destroy()).pipe(response);
   };
@@ -117,7 +125,7 @@ export function forwardRequest(request: IncomingMessage, response: ServerRespons
     );
   };
   const attempts = new Attempts(
-    pool,
+    destination,
     "requests",
     guarded(attempt, () => fail({ status: 400, text: "bad request\n" })),
     () => response.destroy(),
@@ -126,29 +134,30 @@ export function forwardRequest(request: IncomingMessage, response: ServerRespons
     attempts.end();
     if (!response.writableFinished || !request.complete) outgoing?.destroy();
   });
-  pool.acquire(attempts);
+  attempts.pool.acquire(attempts);
 }
 
-export function forwardUpgrade(request: IncomingMessage, client: Socket, head: Buffer, { pool, cookie }: Destination): void {
+export function forwardUpgrade(request: IncomingMessage, client: Socket, head: Buffer, destination: Destination): void {
+  const { cookie } = destination;
   const began = performance.now();
   const headers = [...requestHeaders(request), "connection", "upgrade", "upgrade", request.headers.upgrade ?? ""];
-  const headOf = (incoming: IncomingMessage, passed: readonly string[]): Buffer => {
+  const headOf = (pool: Pool, incoming: IncomingMessage, passed: readonly string[]): Buffer => {
     pool.count((incoming.statusCode ?? 502) >= 500, performance.now() - began);
     const lines = [...passed, ...(cookie === undefined ? [] : ["set-cookie", cookie])].map(
       (part, at) => part + (at % 2 === 0 ? ": " : "\r\n"),
     );
     return Buffer.from(`HTTP/1.1 ${incoming.statusCode} ${incoming.statusMessage}\r\n${lines.join("")}\r\n`, "latin1");
   };
-  const fail = (how: OwnAnswer): void => {
+  const fail = (pool: Pool, how: OwnAnswer): void => {
     pool.count(true);
     answerRaw(client, how);
   };
   // Bytes go through unread only after the instance has agreed to the upgrade.
   withInstance(
-    pool,
+    destination,
     client,
-    () => fail(noInstance),
-    (server) => {
+    (pool) => fail(pool, noInstance),
+    (server, pool) => {
       const outgoing = send({
         createConnection: () => server,
         method: request.method,
@@ -157,54 +166,64 @@ export function forwardUpgrade(request: IncomingMessage, client: Socket, head: B
         setHost: false,
       });
       outgoing.on("upgrade", (incoming, _socket, rest) => {
-        client.write(Buffer.concat([headOf(incoming, incoming.rawHeaders), rest]));
+        client.write(Buffer.concat([headOf(pool, incoming, incoming.rawHeaders), rest]));
         server.write(head);
         splice(client, server);
       });
       outgoing.on("response", (incoming) => {
-        client.write(headOf(incoming, [...endToEnd(incoming, "transfer-encoding"), "connection", "close"]));
+        client.write(headOf(pool, incoming, [...endToEnd(incoming, "transfer-encoding"), "connection", "close"]));
         incoming
           .on("error", () => client.destroy())
           .on("end", () => endSoon(client, ""))
           .pipe(client, { end: false });
       });
-      outgoing.on("error", () => (client.bytesWritten === writtenBefore && !client.destroyed ? fail(broken) : client.destroy()));
+      outgoing.on("error", () =>
+        client.bytesWritten === writtenBefore && !client.destroyed ? fail(pool, broken) : client.destroy(),
+      );
       const writtenBefore = client.bytesWritten;
       outgoing.setTimeout(proxyTimesMs.silence, () => outgoing.destroy()).end();
     },
   );
 }
 
-export function forwardConnection(client: Socket, pool: Pool): void {
-  const fail = (): void => {
+export function forwardConnection(client: Socket, destination: Destination): void {
+  const fail = (pool: Pool): void => {
     pool.count(true);
     client.destroy();
   };
-  withInstance(pool, client, fail, (server) => {
+  withInstance(destination, client, fail, (server, pool) => {
     pool.count(false);
     splice(client, server);
   });
 }
 
-function withInstance(pool: Pool, client: Socket, fail: () => void, use: (server: Socket) => void): void {
+function withInstance(
+  destination: Destination,
+  client: Socket,
+  fail: (pool: Pool) => void,
+  use: (server: Socket, pool: Pool) => void,
+): void {
   let server: Socket | undefined;
   const attempt = (target: Target | null): void => {
-    if (target === null) return fail();
+    if (target === null) return fail(attempts.pool);
     const own = (server = connect({ host: target.host, port: target.port, allowHalfOpen: true, noDelay: true }));
     let isConnected = false;
-    own.on("error", () => void (isConnected || attempts.isOver || attempts.retry(true) || fail()));
+    own.on("error", () => void (isConnected || attempts.isOver || attempts.retry(true) || fail(attempts.pool)));
     whenConnected(own, () => {
       isConnected = true;
-      guarded(use, () => client.destroy())(own);
+      guarded(
+        (pool: Pool) => use(own, pool),
+        () => client.destroy(),
+      )(attempts.pool);
     });
   };
-  const attempts = new Attempts(pool, "connections", attempt, () => client.destroy());
+  const attempts = new Attempts(destination, "connections", attempt, () => client.destroy());
   client.once("close", (hadError) => {
     attempts.end();
     if (server !== undefined && !hadError && client.readableEnded) endSoon(server, "");
     else server?.destroy();
   });
-  pool.acquire(attempts);
+  attempts.pool.acquire(attempts);
 }
 
 function splice(client: Socket, server: Socket): void {

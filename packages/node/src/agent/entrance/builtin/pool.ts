@@ -65,6 +65,8 @@ export class Pool {
     }
   }
 
+  hasUntried = ({ failed }: Use): boolean => this.#serving.some((target) => !failed.has(target));
+
   acquire(use: Use): void {
     if (this.#tryToBegin(use)) return;
     if (this.#queue.size >= queueMax) return use.begin(null);

@@ -19,9 +19,10 @@ export interface OwnAnswer {
   readonly text: string;
 }
 
-/** `cookie`: for a visitor who has none yet. */
+/** `cookie`: for a visitor who has none yet. `fallback`: for when all instances of `pool` have failed. */
 export interface Destination {
   readonly pool: Pool;
+  readonly fallback?: Pool | undefined;
   readonly cookie?: string | undefined;
 }
 
@@ -93,13 +94,13 @@ export class Router {
     if (ruled !== undefined) return { pool: ruled };
     const known = service.salt === null ? "" : (cookiesOf(request, visitorCookie).at(-1) ?? "");
     const fresh = service.salt !== null && known === "" ? randomUUID() : undefined;
-    const pool = poolOf(service, fresh ?? known);
-    return pool === undefined ? noInstance : { pool, cookie: fresh && `${visitorCookie}=${fresh}; ${cookieAttributes}` };
+    const drawn = draw(service, fresh ?? known);
+    return drawn === undefined ? noInstance : { ...drawn, cookie: fresh && `${visitorCookie}=${fresh}; ${cookieAttributes}` };
   }
 
-  ofConnection(port: number, client: string): Pool | undefined {
+  ofConnection(port: number, client: string): Destination | undefined {
     const service = this.#ports.get(port);
-    return service && poolOf(service, client);
+    return service && draw(service, client);
   }
 
   draining(): readonly Draining[] {
@@ -129,9 +130,11 @@ export class Router {
     );
 }
 
-function poolOf(service: Service, visitor: string): Pool | undefined {
+function draw(service: Service, visitor: string): Destination | undefined {
   const bucket = service.salt === null ? Math.floor(Math.random() * wholeWeight) : bucketOf(visitor, service.salt);
-  return service.pools.get(sideOfBucket(service, bucket) ?? "");
+  const side = sideOfBucket(service, bucket);
+  const [pool, other] = [service.pools.get(side ?? ""), service.shares.find((share) => share.side !== side)];
+  return pool && { pool, fallback: other && service.pools.get(other.side) };
 }
 
 function matches(request: IncomingMessage, { by, name, value }: Rule): boolean {

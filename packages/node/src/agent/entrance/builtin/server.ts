@@ -124,10 +124,10 @@ class BuiltinServer {
 
   #tcpServer(port: number): Server {
     return createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
-      const pool = this.#router.ofConnection(port, clientAddress(client));
+      const found = this.#router.ofConnection(port, clientAddress(client));
       client.on("error", () => undefined);
-      if (pool === undefined) client.destroy();
-      else forwardConnection(client, pool);
+      if (found === undefined) client.destroy();
+      else forwardConnection(client, found);
     });
   }
 }
