@@ -60,6 +60,7 @@ it("the commands of the operator's guide work as printed there", { timeout: 400_
   await typed("aether deploy target/blueprint.toml --strategy canary");
   expect(await says("aether deploy status")).toMatch(/is observing 5%/);
   expect([await served("stable"), await served("candidate")]).toEqual(["1.0.0", "1.1.0"]);
+  expect(await says("aether logs my-service 2>&1")).toMatch(/my-service-r1.*my-service-r2/);
   expect(await says("aether deploy rollback")).toMatch(/was rolled back/);
   expect(await served("candidate")).toBe("1.0.0");
   await typed("aether deploy target/blueprint.toml --strategy canary");
@@ -67,12 +68,19 @@ it("the commands of the operator's guide work as printed there", { timeout: 400_
   await typed("aether deploy complete");
   expect(await served()).toBe("1.1.0");
   const [, commit] = /commit (\w+)/.exec(await says("aether backup trigger")) ?? [];
+  expect(await says("aether backup drill")).toMatch(/came back as they were/);
+  await typed("aether logs my-service.0");
   await typed("aether rollback");
   expect(await served()).toBe("1.0.0");
   await typed(`aether backup restore ${commit} --yes`);
   await expect.poll(() => served(), { timeout: 60_000, interval: 100 }).toBe("1.1.0");
   await typed("aether deploy status --watch");
   expect(await says("aether scale my-service --instances 5")).toBe("my-service is scaled to 5: 5 ready");
+  const restart = { isOver: false };
+  const restarted = typed("aether workload restart my-service-r5").finally(() => (restart.isOver = true));
+  while (!restart.isOver) expect((await fetch(url, { method: "POST" })).status).toBe(200);
+  await restarted;
+  expect(await says("aether events")).toContain("PlacementRestartOrdered");
   expect(JSON.parse(await says("aether service show my-service -o json"))).toMatchObject({
     dnsName: "my-service.service.aether",
   });
