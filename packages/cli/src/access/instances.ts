@@ -1,8 +1,11 @@
 /** Which placements of a workload a command means. */
+import { apiPaths } from "@aether/core/api/client-paths";
+import type { ServiceShown } from "@aether/core/application/shapes";
 import type { InstanceShown, WorkloadShown } from "@aether/core/scheduler/shapes";
+import type { Api } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";
-import { readWorkload } from "../placement/read.ts";
+import { orNull, readWorkload } from "../placement/read.ts";
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
@@ -15,13 +18,34 @@ export function targetOf(call: Invocation, word = call.arg("workload")): { name:
   return { name: word.slice(0, dot), given: word };
 }
 
+/** A service's name means its stable release, or its first one. */
+export async function readTarget(api: Api, name: string, shell: Shell): Promise<WorkloadShown> {
+  try {
+    return await readWorkload(api, name);
+  } catch (error) {
+    if (!(error instanceof Failure) || error.code !== exit.notFound) throw error;
+    const [side, other] = (await orNull(api.call<ServiceShown>("GET", apiPaths.applications.get(name))))?.sides ?? [];
+    if (side === undefined) throw error;
+    if (other !== undefined) shell.err(`this is ${side.workload}; the candidate is ${other.workload}\n`);
+    return readWorkload(api, side.workload);
+  }
+}
+
 /** Those that `--instance` names, by instance, and then the newest first. */
-export function placementsOf({ name: workload, instances, earlier }: WorkloadShown, given: string | undefined): InstanceShown[] {
+export function placementsOf(
+  { name: workload, spec, instances, earlier }: WorkloadShown,
+  given: string | undefined,
+): InstanceShown[] {
   const all = [...instances, ...earlier].toSorted(
     (a, b) => a.name.localeCompare(b.name, "en", { numeric: true }) || b.placedAt - a.placedAt,
   );
   if (given === undefined || all.length === 0) return all;
-  const named = all.filter(({ name, placement }) => name === given || name === `${workload}.${given}` || placement === given);
+  // Before the dot may stand the name of the workload's service.
+  const slot = given.slice(given.indexOf(".") + 1);
+  const isOwn = !given.includes(".") || [workload, spec.service].includes(given.slice(0, given.indexOf(".")));
+  const named = all.filter(
+    ({ name, placement }) => name === given || (isOwn && name === `${workload}.${slot}`) || placement === given,
+  );
   if (named.length === 0)
     throw new Failure(exit.notFound, `${workload} has no instance ${given}`, `aether workload show ${workload}`);
   return named;
@@ -34,12 +58,16 @@ export async function findRunning(
 ): Promise<{ context: Context; instance: InstanceShown }> {
   const { name, given } = targetOf(call, word);
   const connection = await connect(call, shell);
-  const workload = await readWorkload(connection.api, name).finally(() => connection.close());
+  const workload = await readTarget(connection.api, name, shell).finally(() => connection.close());
   const named = placementsOf(workload, given);
   const [instance, other] = named.filter(({ state }) => state === "running");
   if (instance === undefined) {
     const found = named[0] ?? workload;
-    throw new Failure(exit.rejected, `${found.name} is not running: its state is ${found.state}`, `aether workload show ${name}`);
+    throw new Failure(
+      exit.rejected,
+      `${found.name} is not running: its state is ${found.state}`,
+      `aether workload show ${workload.name}`,
+    );
   }
   if (other !== undefined && shell.errIsTerminal) shell.err(`${instance.name} on ${instance.node}; --instance chooses another\n`);
   return { context: connection.context, instance };

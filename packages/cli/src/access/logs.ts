@@ -6,7 +6,7 @@ import { readWorkload } from "../placement/read.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
-import { placementsOf, targetOf } from "./instances.ts";
+import { placementsOf, readTarget, targetOf } from "./instances.ts";
 import { PlacementLog, type LogOutput } from "./placement-log.ts";
 
 const watchMs = 1_000;
@@ -18,7 +18,7 @@ export const run: Run = async (call, shell) => {
     throw usage("a previous log does not grow", "leave out --follow or --previous");
   const connection = await connect(call, shell);
   try {
-    const workload = await readWorkload(connection.api, targetOf(call).name);
+    const workload = await readTarget(connection.api, targetOf(call).name, shell);
     const chosen = choose(workload, call);
     const output: LogOutput = { shell, json: call.output === "json", prefixed: new Set(chosen.map(({ name }) => name)).size > 1 };
     const logs = chosen.map((instance) => new PlacementLog(connection.context, instance, call.integer("lines"), output));

@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isBoundAgent } from "@aether/core/agent/restore";
 import { agents } from "@aether/core/agent/state";
+import { entrances } from "@aether/core/entrance/state";
 import { fencings } from "@aether/core/fencing/state";
 import { apiPaths } from "@aether/core/api/client-paths";
 import { canonicalJson } from "@aether/core/kernel/canonical-json";
@@ -219,11 +220,14 @@ async function* bytesOf(api: Api, path: string): AsyncIterable<Uint8Array> {
 /** Noun and id → what is wanted, as its file says it; without what belongs to the place. */
 async function wantedOf(reader: BackupReader, commit: string): Promise<ReadonlyMap<string, string>> {
   return reading(async () => {
-    const wanted = new Map<string, string>();
+    const [wanted, bound] = [new Map<string, string>(), new Set<string>()];
+    const ofNodes = [agents.name, fencings.name, entrances.name];
     for await (const thing of reader.things(commit)) {
-      if ([agents.name, fencings.name].includes(thing.noun) && isBoundAgent(thing.id, thing.wanted)) continue;
+      if (ofNodes.includes(thing.noun) && isBoundAgent(thing.id, thing.wanted)) bound.add(thing.id);
+      if (thing.noun === entrances.name && (thing.wanted as { readonly closing: boolean }).closing) continue;
       if (!nounsOfThePlace.includes(thing.noun)) wanted.set(`${thing.noun} ${thing.id}`, canonicalJson(thing.wanted));
     }
+    for (const node of bound) for (const noun of ofNodes) wanted.delete(`${noun} ${node}`);
     return wanted;
   });
 }
