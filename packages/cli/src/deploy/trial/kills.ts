@@ -1,6 +1,5 @@
 /** What the trial kills, and which losses a kill explains. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { RoutingShown } from "@aether/core/routing/routes";
 import { healthPath } from "@aether/node/agent/entrance/own-paths";
 import { get } from "@aether/node/agent/entrance/testing/instance";
 import { isAlive, sendSignal, signalGroup } from "@aether/node/agent/runtime/processes";
@@ -20,7 +19,7 @@ const noticeMs = 100;
 export function explains(kill: Kill, { kind, entrance, instance, began, ended }: Exchange): boolean {
   if (ended < kill.from || began > kill.until + noticeMs) return false;
   if ("entrance" in kill) return entrance === kill.entrance;
-  // A GET without an answer is sent to another instance of its side.
+  // A GET without an answer is sent again. At an only instance it may use up its retries on that one's idle connections.
   return instance === undefined ? kind !== "GET" || kill.isOnly === true : instance === kill.instance;
 }
 
@@ -32,22 +31,15 @@ export async function killInstance(site: Site, instance: string): Promise<Kill> 
   return { instance, from, until: Date.now() };
 }
 
-/** The times at which a side's only instance has ended by itself, until `isOver`. Each lasts until no entrance lists it. */
-export async function deathsOf(site: Site, service: string, instance: string, isOver: () => boolean): Promise<readonly Kill[]> {
-  const isUnlisted = async (): Promise<boolean> => {
-    const { routings } = await site.call<{ routings: RoutingShown[] }>("GET", "/v1/routings");
-    const { sides = [], behind = [] } = routings.find((each) => each.service === service) ?? {};
-    return behind.length === 0 && !sides.some(({ instances }) => instances.some(({ id }) => id.startsWith(`${instance}.`)));
-  };
+/** The times at which a side's only instance has ended by itself, until `isOver`. */
+export async function deathsOf(site: Site, instance: string, isOver: () => boolean): Promise<readonly Kill[]> {
   const deaths: Kill[] = [];
   for (; !isOver(); await sleep(250)) {
     const target = site.processOf(instance);
     let aliveAt = 0;
     for (; isAlive(target) && !isOver(); await sleep(20)) aliveAt = Date.now();
-    if (aliveAt === 0 || isAlive(target)) continue;
-    await site.until(`${instance} is not listed`, async () => (await isUnlisted()) || Date.now() > aliveAt + 5_000 || undefined);
     // A large process closes its connections some time before it is gone.
-    deaths.push({ instance, isOnly: true, from: aliveAt - 1_000, until: Date.now() });
+    if (aliveAt > 0 && !isAlive(target)) deaths.push({ instance, isOnly: true, from: aliveAt - 1_000, until: Date.now() });
   }
   return deaths;
 }

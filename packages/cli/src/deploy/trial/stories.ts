@@ -154,7 +154,7 @@ async function badRelease(scene: Scene, { reason, isJudged, withinMs, keys = "" 
   const deployment = `strategy = "canary"\nhealthy_for = "1s"\nevaluate_every = "${form.bad.evaluateMs}ms"\n${steps}\n${keys}`;
   const release: Release = { version: 2, deployment, instances: 1, fault: service };
   let isOver = false;
-  const deaths = service === "leak" ? deathsOf(site, service, `${service}-r2.0`, () => isOver) : [];
+  const deaths = service === "leak" ? deathsOf(site, `${service}-r2.0`, () => isOver) : [];
   const shown = await site
     .deploy(service, release)
     .then((id) => site.reaches(id, "rolled-back"))
