@@ -8,7 +8,7 @@ import type { Release, Site } from "./site.ts";
 
 export interface Form {
   readonly instances: number;
-  /** Each strategy runs once without kills first. */
+  /** The bad releases have the machine to themselves first, and then each strategy runs once without kills. */
   readonly hasCalmRound: boolean;
   readonly observeMs: number;
   readonly longMs: number;

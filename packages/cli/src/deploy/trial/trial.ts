@@ -45,14 +45,14 @@ export async function runTrial(site: Site, form: Form, browser: Browser | undefi
       await site.reaches(await site.deploy(service, { version: 1, instances, deployment }), "completed");
     }),
   );
-  const visits = new Map<string, Awaited<ReturnType<typeof visit>>>();
-  for (const [at, service] of strategies.entries())
-    if (browser !== undefined) visits.set(service, await visit(browser, service, site.entrances[at % site.entrances.length]!));
   say(`${stories.length} services run`);
 
   const arrivals = new Map(strategies.map((service) => [service as string, Promise.withResolvers<void>()]));
   const together = Promise.all([...arrivals.values()].map(({ promise }) => promise));
   const tell = async ({ service, pace, tell: act }: Story) => {
+    const turn = strategies.findIndex((each) => each === service);
+    const entrance = site.entrances[turn % site.entrances.length];
+    const endVisits = browser && entrance && (await visit(browser, service, entrance));
     const [load, kills] = [new Load(service, site.entrances, pace), new Array<Kill>()];
     const arrive = () => arrivals.get(service)?.resolve();
     const awaitOthers = async (): Promise<void> => {
@@ -65,11 +65,16 @@ export async function runTrial(site: Site, form: Form, browser: Browser | undefi
     );
     arrive();
     say(`${service}: ${told.words}`);
-    const exchanges = (await Promise.all([load.end(), visits.get(service)?.() ?? []])).flat();
+    const exchanges = (await Promise.all([load.end(), endVisits?.() ?? []])).flat();
     return { service, ...told, exchanges, kills };
   };
-  const [shared, told] = await Promise.all([together.then(() => killShared(site, form, say)), Promise.all(stories.map(tell))]);
-  return told.map(({ kills, ...story }): Outcome => {
+  const early = stories.filter(({ service }) => form.hasCalmRound && !arrivals.has(service));
+  const toldEarly = await Promise.all(early.map(tell));
+  const [shared, told] = await Promise.all([
+    together.then(() => killShared(site, form, say)),
+    Promise.all(stories.filter((story) => !early.includes(story)).map(tell)),
+  ]);
+  return [...toldEarly, ...told].map(({ kills, ...story }): Outcome => {
     const all = story.exchanges.filter(({ lost }) => lost !== undefined);
     const isExplained = (each: Exchange): boolean => [...kills, ...shared].some((kill) => explains(kill, each));
     return { ...story, killed: all.filter(isExplained), lost: all.filter((each) => !isExplained(each)) };
