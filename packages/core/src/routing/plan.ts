@@ -29,5 +29,11 @@ export function planOf({ sides, rules }: Pick<Routing, "sides" | "rules">): Plan
   };
 }
 
+/** The sides that take a request when no instance of this side takes a connection. Only sides with a share have or are one. */
+export function fallbacksOf({ shares }: Plan, side: string): readonly string[] {
+  const others = shares.flatMap((share) => (share.side === side ? [] : [share.side]));
+  return others.length < shares.length ? others : [];
+}
+
 export const sideOfBucket = ({ shares }: Plan, bucket: number): string | undefined =>
   shares.find(({ below }) => bucket < below)?.side;

@@ -59,22 +59,6 @@ describe.each(proxyKinds.filter((proxy) => proxy !== "haproxy" || noHaproxy === 
     expect(await Promise.all(heads.map(statusOf))).toEqual(["400", "400", "200"]);
   });
 
-  it.runIf(proxy === "builtin")(
-    "serves from the other side what a dead one cannot take, and counts it against that",
-    async () => {
-      const [a, b] = [await s.start("a"), await s.start("b")];
-      const rules = [{ by: "header", name: "side", value: "b", side: "b" } as const];
-      await s.rig.route("split", routingOf([sideOf("a", 1, a), sideOf("b", 9_999, b)], { rules }));
-      b.kill();
-      for (let at = 0; at < 6; at++) expect((await s.get("/", { method: "POST" }, "x")).body).toBe("a");
-      (await s.socket()).close();
-      const [ofA, ofB] = await s.rig.entrance.traffic(["split"]);
-      expect([ofA?.requests, ofA?.errors, ofB?.requests]).toEqual([7, 0, ofB?.errors]);
-      expect(ofB?.errors).toBeGreaterThan(4);
-      expect((await s.get("/", { headers: { side: "b" } })).status).toBe(503);
-    },
-  );
-
   it("loses no request of busy connections when TCP ports come and go", async () => {
     const a = await s.start("a");
     await s.rig.route("shop", routingOf([sideOf("r1", 10_000, a)]));

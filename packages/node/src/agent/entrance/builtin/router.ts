@@ -1,7 +1,16 @@
 /** Chooses the pool of a request or connection in the built-in proxy. */
 import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
-import { anyHost, isHttp, planOf, sideOfBucket, visitorCookie, wholeWeight, type Plan } from "@aether/core/routing/plan";
+import {
+  anyHost,
+  fallbacksOf,
+  isHttp,
+  planOf,
+  sideOfBucket,
+  visitorCookie,
+  wholeWeight,
+  type Plan,
+} from "@aether/core/routing/plan";
 import type { Rule } from "@aether/core/routing/spec";
 import type { SideReading } from "@aether/core/routing/traffic";
 import { challengePath, healthPath, ownAnswers } from "../own-paths.ts";
@@ -90,8 +99,8 @@ export class Router {
     const on = (host: string) => this.#hosts.get(host)?.find(([prefix]) => below.startsWith(prefix))?.[1];
     const service = on(name.endsWith(".") ? name.slice(0, -1) : name) ?? on(anyHost);
     if (service === undefined) return { status: 404, text: `${ownAnswers.noRoute}\n` };
-    const ruled = service.pools.get(service.rules.find((rule) => matches(request, rule))?.side ?? "");
-    if (ruled !== undefined) return { pool: ruled };
+    const ruled = destinationOf(service, service.rules.find((rule) => matches(request, rule))?.side);
+    if (ruled !== undefined) return ruled;
     const known = service.salt === null ? "" : (cookiesOf(request, visitorCookie).at(-1) ?? "");
     const fresh = service.salt !== null && known === "" ? randomUUID() : undefined;
     const drawn = draw(service, fresh ?? known);
@@ -132,9 +141,12 @@ export class Router {
 
 function draw(service: Service, visitor: string): Destination | undefined {
   const bucket = service.salt === null ? Math.floor(Math.random() * wholeWeight) : bucketOf(visitor, service.salt);
-  const side = sideOfBucket(service, bucket);
-  const [pool, other] = [service.pools.get(side ?? ""), service.shares.find((share) => share.side !== side)];
-  return pool && { pool, fallback: other && service.pools.get(other.side) };
+  return destinationOf(service, sideOfBucket(service, bucket));
+}
+
+function destinationOf(service: Service, side = ""): Destination | undefined {
+  const pool = service.pools.get(side);
+  return pool && { pool, fallback: service.pools.get(fallbacksOf(service, side)[0] ?? "") };
 }
 
 function matches(request: IncomingMessage, { by, name, value }: Rule): boolean {

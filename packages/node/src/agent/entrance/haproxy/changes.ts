@@ -20,6 +20,7 @@ export function changesTo(
       const found = now.servers.get(path);
       if (found === undefined) commands.push(`add server ${path} ${serverOptions(lane, server)}`);
       else if (found.limit !== limit) commands.push(`set maxconn server ${path} ${limit}`);
+      if (found?.isEnabled !== true && server.role === "watched") commands.push(`enable health ${path}`);
       if (found?.isEnabled !== true) commands.push(`enable server ${path}`);
       next.set(path, { pool: server.pool, isEnabled: true, limit });
       listed.add(path);

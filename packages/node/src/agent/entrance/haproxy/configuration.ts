@@ -5,7 +5,7 @@ import { latencyBoundsMs } from "@aether/core/routing/counters";
 import { sidesMax, visitorCookie, wholeWeight } from "@aether/core/routing/plan";
 import { challengePath, healthPath, ownAnswers, proxyTimesMs as ms, retriesMax } from "../own-paths.ts";
 import { cookieAttributes } from "../visitors.ts";
-import { lanes, type Server } from "./layout.ts";
+import { backupPrefix, lanes, type Server } from "./layout.ts";
 
 /** What only a reload can change. */
 export interface Frame {
@@ -15,6 +15,8 @@ export interface Frame {
 
 /** A key of the table `latency` is pool × this + bucket. */
 export const bucketsPerPool = 32;
+/** This bucket counts what a backup server has answered without an error. */
+export const divertedBucket = bucketsPerPool - 1;
 /** A worker that has it ends each connection after its next answer. */
 export const reloadingVariable = "proc.reloading";
 const nobody = 65_534;
@@ -22,8 +24,14 @@ const nobody = 65_534;
 export const latencyMap = latencyBoundsMs.map((bound, at) => `${at === 0 ? "" : 0}:${bound} ${at}\n`).join("");
 
 /** A server that is added at run time has no defaults, and would keep no idle connection. */
-export const serverOptions = (lane: string, { address, concurrency }: Server): string =>
-  lane === "h" ? `${address} maxconn ${concurrency} pool-max-conn -1 pool-purge-delay 2s` : address;
+export const serverOptions = (lane: string, { address, concurrency, role }: Server): string =>
+  `${address}${lane === "h" ? ` maxconn ${concurrency} pool-max-conn -1 pool-purge-delay 2s` : ""}${role ? roles[role] : ""}`;
+
+const roles = {
+  // One refused connection marks it as down. It is then checked until it takes one.
+  watched: " check inter 1h fastinter 500ms downinter 500ms rise 1 fall 1 observe layer4 error-limit 1 on-error mark-down",
+  backup: " backup",
+};
 
 export function configurationOf(settings: EntranceSettings, frame: Frame, servers: ReadonlyMap<string, Server>): string {
   const bind = (port: number): string =>
@@ -46,6 +54,7 @@ const indented = (lines: readonly string[]): readonly string[] => lines.map((lin
 const shared = `  balance roundrobin
   retries ${retriesMax}
   option redispatch 1
+  option allbackups
   timeout connect ${ms.connect}
   timeout queue ${ms.queue}
   timeout tunnel ${ms.tunnel}
@@ -116,6 +125,7 @@ const httpRules = [
   ...splitRules("http-request", "allow"),
   `http-response set-var(txn.key) var(txn.pool),mul(${bucketsPerPool})`,
   `http-response track-sc0 date(0,ms),sub(txn.began),map_int_int(latency.map,${latencyBoundsMs.length}),add(txn.key) table latency`,
+  `http-response track-sc1 var(txn.key),add(${divertedBucket}) table latency if { srv_name -m beg ${backupPrefix} } { status lt 500 }`,
   `http-after-response add-header set-cookie "${visitorCookie}=%[var(txn.fresh)]; ${cookieAttributes}" if { var(txn.fresh) -m found }`,
   `http-after-response set-header connection close if { var(${reloadingVariable}) -m found } !{ status 101 }`,
   `use_backend healthy if { path ${healthPath} }`,

@@ -12,7 +12,7 @@ import type { Cut, Draining, ProxyTable } from "../ports.ts";
 import { waitUntil, type ProxyFolder } from "../proxy-folder.ts";
 import { HaproxyCertificates } from "./certificates.ts";
 import { changesTo, type WorkerState } from "./changes.ts";
-import { bucketsPerPool, configurationOf, latencyMap, reloadingVariable, type Frame } from "./configuration.ts";
+import { bucketsPerPool, configurationOf, divertedBucket, latencyMap, reloadingVariable, type Frame } from "./configuration.ts";
 import { layoutOf, mapNames, type Layout } from "./layout.ts";
 import { Pools, sideKeys } from "./pools.ts";
 import { RuntimeApi, type Stat } from "./runtime-api.ts";
@@ -225,7 +225,11 @@ export class Haproxy implements ProxyProgram {
       (byPool.get(pool) ?? []).reduce<Traffic>(
         (sum, { requests, errors, open, queued }) =>
           addTraffic(sum, { requests, errors, latency: [], inFlight: Math.max(0, open - queued), queued }),
-        { ...noTraffic, latency: noTraffic.latency.map((_, at) => latencies.get(pool * bucketsPerPool + at) ?? 0) },
+        {
+          ...noTraffic,
+          errors: latencies.get(pool * bucketsPerPool + divertedBucket) ?? 0,
+          latency: noTraffic.latency.map((_, at) => latencies.get(pool * bucketsPerPool + at) ?? 0),
+        },
       );
     return { worker, totalOf };
   }

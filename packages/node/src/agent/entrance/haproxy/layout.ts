@@ -3,8 +3,8 @@
  * path or header can become configuration or a command.
  */
 import { addressText } from "@aether/core/kernel/address";
-import { anyHost, isHttp, planOf } from "@aether/core/routing/plan";
-import type { Routing, Rule } from "@aether/core/routing/spec";
+import { anyHost, fallbacksOf, isHttp, planOf } from "@aether/core/routing/plan";
+import type { Instance, Routing, Rule } from "@aether/core/routing/spec";
 import type { ProxyTable } from "../ports.ts";
 import { digestOf } from "../visitors.ts";
 
@@ -19,7 +19,13 @@ export interface Server {
   readonly concurrency: number;
   readonly routing: string;
   readonly instance: string;
+  /** Only in a side with fallbacks. HAProxy uses backup servers once it has marked all watched ones as down. */
+  readonly role?: "watched" | "backup";
 }
+
+export const backupPrefix = "b";
+/** For each side. They serve only until the routing has changed. */
+const backupsMax = 4;
 
 export interface Layout {
   /** By name. */
@@ -41,10 +47,21 @@ export function layoutOf(
   for (const [id, routing] of Object.entries(routings)) {
     const poolOf = (side: string): number => pools.get(sideKey(id, side)) ?? 0;
     for (const { name, instances } of routing.sides) {
-      for (const instance of instances) {
-        const server = { pool: poolOf(name), address: addressText(instance), routing: id, instance: instance.id };
-        servers.set(`s${digestOf(JSON.stringify(server))}`, { ...server, concurrency: routing.concurrency });
-      }
+      const add = (instance: Instance, role?: Server["role"]): void => {
+        const server = {
+          pool: poolOf(name),
+          address: addressText(instance),
+          routing: id,
+          instance: instance.id,
+          ...(role && { role }),
+        };
+        const prefix = role === "backup" ? backupPrefix : "s";
+        servers.set(prefix + digestOf(JSON.stringify(server)), { ...server, concurrency: routing.concurrency });
+      };
+      const fallbacks = fallbacksOf(planOf(routing), name);
+      const backups = routing.sides.flatMap((other) => (fallbacks.includes(other.name) ? other.instances : []));
+      for (const instance of instances) add(instance, backups.length > 0 ? "watched" : undefined);
+      for (const instance of backups.slice(0, backupsMax)) add(instance, "backup");
     }
     const row = rowOf(routing, poolOf, maps.rules);
     for (const route of routing.routes) {
