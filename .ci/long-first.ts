@@ -4,7 +4,9 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 /** Vitest goes by their size where it knows no times, as on a fresh checkout; these are short to read and long to run. */
 const long = [
   "runtime/guest.process",
+  "src/database.process",
   "upgrade/upgrade.process",
+  "trial/trial.process",
   "cli/src/database.process",
   "failpoints.process",
   "trial/trial.process",
@@ -13,6 +15,11 @@ const long = [
   "cloud/lifecycle.process",
   "hosts.process",
   "on-hosts.process",
+  "rotate-secret.process",
+  "login.process",
+  "secret/secrets.process",
+  "volume/backups.process",
+  "deploy/deploy.process",
   "agents.process",
   "box.process",
   "qemu.process",

@@ -130,7 +130,7 @@ describe("the command table", () => {
       expect(command.summary).not.toMatch(/\.$/);
       expect(command.examples.length).toBeGreaterThan(0);
       for (const { line } of command.examples) {
-        const first = line.replace(/^source <\(|\)$| \| source$/g, "").split(" && ")[0] ?? "";
+        const first = line.replace(/^source <\(|\)$| \| source$/g, "").split(/ && | > /)[0] ?? "";
         const words = [...first.matchAll(/'([^']*)'|(\S+)/g)].map((match) => match[1] ?? match[2] ?? "").slice(1);
         expect(parseCommandLine(words, commands, groups)).toMatchObject({
           kind: "run",
