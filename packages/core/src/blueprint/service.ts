@@ -48,13 +48,15 @@ export function readService(reader: Reader, table: Table, path: Path, shared: Sh
   const keys = readTable(reader, own, serviceKeys, path);
   const { name = shared.defaultName ?? "", min_available: minAvailable = null, concurrency = 0 } = keys;
   const routes = readRoutes(reader, table["routes"], [...path, "routes"]);
+  // Routes that cannot be read bring their port all the same, or its lack would be reported too.
+  const hasRoutes = routes.length > 0 || ["route", "routes"].some((key) => key in table && reader.isBroken([...path, key]));
   const tables = [shared.scaling, readScaling(reader, table["scaling"], [...path, "scaling"])];
   const scaling = scalingOf(reader, shared.around, tables, {
     path,
     instances: keys.instances,
     minAvailable,
     concurrency,
-    hasRoutes: routes.length > 0,
+    hasRoutes,
   });
   const instances = keys.instances ?? scaling?.policy.min ?? 1;
   const lacks = (...key: Path): boolean => !reader.isBroken([...path, ...key]);
@@ -68,7 +70,7 @@ export function readService(reader: Reader, table: Table, path: Path, shared: Sh
   if (minAvailable !== null && "max_unavailable" in table)
     reader.fault([...path, "min_available"], "max_unavailable is given as well", "write only one of the two");
 
-  const workload = readWorkload(reader, withDefaults(ofWorkload, routes.length > 0, shared.environment), path, shared.around);
+  const workload = readWorkload(reader, withDefaults(ofWorkload, hasRoutes, shared.environment), path, shared.around);
   const deployment = { ...shared.deployment, ...readDeployment(reader, table["deployment"], [...path, "deployment"]) };
   const rollout = rolloutOf(deployment, shared.strategy);
 

@@ -3,6 +3,7 @@ import type { Path } from "../config/positions.ts";
 import { nearest } from "../kernel/nearest.ts";
 import { routesMax } from "../release/release.ts";
 import { stepsMax } from "../release/rollout.ts";
+import { pathFault, withUpperEscapes } from "../routing/path.ts";
 import { anyHost, type Route } from "../routing/spec.ts";
 import { isTable, type Reader } from "../workload-file/reader.ts";
 import type { Decoded, Keys } from "../workload-file/schema.ts";
@@ -64,7 +65,13 @@ export function readDeployment(reader: Reader, written: unknown, path: Path): De
 export const readRoutes = (reader: Reader, written: unknown, path: Path): readonly Route[] =>
   readList(reader, written, path, "[[services.routes]]", routesMax).map((table, at) => {
     const place = [...path, at];
-    const { port, ...http } = readTable(reader, normalised(table), routeKeys, place);
+    const plain = normalised(table);
+    const wrongHost = typeof plain["host"] === "string" ? hostFault(plain["host"]) : undefined;
+    if (wrongHost !== undefined) {
+      reader.fault([...place, "host"], wrongHost.message, wrongHost.hint);
+      delete plain["host"];
+    }
+    const { port, ...http } = readTable(reader, plain, routeKeys, place);
     if (port !== undefined) {
       if (Object.keys(http).length > 0)
         reader.fault(
@@ -75,13 +82,30 @@ export const readRoutes = (reader: Reader, written: unknown, path: Path): readon
       return { port };
     }
     const { host = anyHost, path: prefix = "/", tls_secret: secret } = http;
+    const wrongPath = pathFault(withUpperEscapes(prefix));
+    if (wrongPath !== undefined) reader.fault([...place, "path"], wrongPath.message, wrongPath.hint);
     if (secret !== undefined && http.tls !== undefined)
       reader.fault([...place, "tls_secret"], "tls is given as well", "write only one of the two");
     const tls = secret === undefined ? http.tls : { secret };
     if (tls !== undefined && host === anyHost && !reader.isBroken([...place, "host"]))
       reader.fault([...place, "host"], "a route with TLS must name its host", 'for example: host = "shop.example.com"');
-    return { host, path: prefix, ...(tls !== undefined && { tls }) };
+    return { host, path: withUpperEscapes(prefix), ...(tls !== undefined && { tls }) };
   });
+
+/** The usual ways to write what is no DNS name. */
+function hostFault(host: string): { readonly message: string; readonly hint: string } | undefined {
+  if (host.includes("$") || host === anyHost) return undefined;
+  if (host.includes("*"))
+    return {
+      message: "a host cannot have a wildcard",
+      hint: "write a route for each name, or leave host out to take all other names",
+    };
+  const name = /^([^:/]+):\d+$/.exec(host)?.[1];
+  if (name !== undefined)
+    return { message: "a host has no port; routes answer on the entrances' ports", hint: `write host = "${name}"` };
+  const ascii = /\P{ASCII}/u.test(host) ? URL.parse(`http://${host}`)?.hostname : undefined;
+  return ascii === undefined ? undefined : { message: "clients send this host as punycode", hint: `write host = "${ascii}"` };
+}
 
 /** Host names ignore case and a last dot; "/api/" and "/api/*" are "/api". */
 function normalised({ host, path, ...rest }: Table): Table {

@@ -1,0 +1,34 @@
+import { expect, it } from "vitest";
+import { parseBlueprint } from "./parse.ts";
+
+const parse = (text: string) =>
+  parseBlueprint(`name = "shop"\n[[services]]\ncommand = ["shop"]\n${text}`, {
+    env: {},
+    isFile: () => false,
+    readText: () => "",
+  });
+const errorsOf = (text: string): readonly string[] =>
+  [parse(text)].flatMap((parsed) => ("errors" in parsed ? parsed.errors.map((each) => `${each.message}; ${each.expected}`) : []));
+
+it("writes the escapes of a path in upper case, as browsers send them", () => {
+  expect(parse('routes = [{ path = "/%c3%bcber/..a" }]')).toMatchObject({
+    ok: { services: [{ content: { routes: [{ path: "/%C3%BCber/..a" }] } }] },
+  });
+});
+
+it.each([
+  ['path = "/a/../b"', /segment/],
+  ['path = "/a/%2e"', /segment/],
+  ['path = "/100%"', /%25/],
+  ['host = "*.shop.localhost"', /wildcard.*a route for each/],
+  ['host = "shop.localhost:8080", tls = "cluster"', /port.*host = "shop.localhost"/],
+  ['host = "Bücher.localhost"', /punycode.*host = "xn--bcher-kva.localhost"/],
+])("has one remedy for %s", (keys, remedy) => {
+  expect(errorsOf(`routes = [{ ${keys} }]`)).toEqual([expect.stringMatching(remedy)]);
+});
+
+it.each(["[[services.route]]", "[services.routes]"])("reports %s alone, and no fault of the health check", (header) => {
+  expect(errorsOf(`[services.health]\npath = "/up"\n${header}\nhost = "shop.localhost"`)).toEqual([
+    expect.stringMatching(/routes/),
+  ]);
+});
