@@ -10,8 +10,8 @@ import type { Connection } from "../context/connection.ts";
 import { readContexts } from "../context/contexts.ts";
 import { pinnedPolicy } from "../scaling/pin-model.ts";
 import type { Invocation, Run } from "../shell/command.ts";
-import { counted } from "../shell/counted.ts";
 import { exit, usage } from "../shell/failure.ts";
+import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
 import { suggest } from "../shell/suggest.ts";
@@ -21,7 +21,7 @@ import { pinnedSpec } from "../workload/pin.ts";
 import { strategies } from "./commands.ts";
 import { followToConclusion } from "./follow.ts";
 import { withApplications } from "./targets.ts";
-import { stepsText, timeText } from "./text.ts";
+import { planLines } from "./text.ts";
 
 /** `aether deploy FILE`. */
 export const run: Run = async (call, shell) => {
@@ -37,6 +37,7 @@ export const run: Run = async (call, shell) => {
     const planned = await submit(blueprint, connection, call, shell, true);
     const plan = isDry ? planned : await submit(blueprint, connection, call, shell, false);
     const result = { application: name, ...plan };
+    for (const warning of plan.warnings) shell.err(`warning: ${printable(warning)}\n`);
     for (const service of plan.missing)
       shell.err(`note: ${service} is not in the blueprint, and runs on; to stop it: aether apps remove ${service}\n`);
     const ids = plan.services.flatMap(({ deployment }) => deployment ?? []);
@@ -97,19 +98,4 @@ async function submit(
     idempotencyKey: randomUUID(),
   });
   return written.answer as DeployPlan;
-}
-
-function planLines({ services, replaced }: DeployPlan, isDry: boolean): readonly string[] {
-  const is = isDry ? "would be" : "is";
-  const lines = services.map(({ name, action, deployment, changes, total, rollout: { strategy, steps, holdMs } }) => {
-    const [size, changed] = [counted(total, "instance"), changes.length === 0 ? "" : `; changed: ${changes.join(", ")}`];
-    const hold = holdMs === 0 ? "" : `, then a hold of ${timeText(holdMs)}`;
-    return {
-      none: `${name} needs no new release; it has ${size}`,
-      amend: `${name} ${is} updated without a new release; it has ${size}${changed}`,
-      "under-way": `${name} is being released already, as ${deployment}`,
-      release: `${name} ${is} released as ${deployment}, with ${size}${changed}\n  ${strategy}: ${stepsText(steps)}${hold}`,
-    }[action];
-  });
-  return [...replaced.map((id) => `${id} ${is} rolled back`), ...lines];
 }

@@ -11,7 +11,7 @@ import type { Shell } from "../shell/shell.ts";
 import { waitFor, type Probed } from "../shell/wait.ts";
 import { logTail } from "../workload/conclusion.ts";
 import { readDeployment, readService } from "./targets.ts";
-import { nextText, stateText } from "./text.ts";
+import { nextText, stateText, stuckText } from "./text.ts";
 
 export interface Following {
   readonly connection: Connection;
@@ -22,20 +22,23 @@ export interface Following {
 /** `rest`: until time or a person must pass. `back`: to the end, and a rollback is what was asked for. */
 export type Goal = "rest" | "end" | "back";
 
+/** About 3 s: a sound release may wait for an auction, too. */
+const pollsBeforeNote = 15;
+
 /** Waits through a change of leader. `probe` gives the text of its progress, or the result. */
 export async function followUntil<A>(
   { call, shell }: Following,
   what: string,
   hint: string,
   usualMs: number,
-  probe: () => Promise<Probed<A>>,
+  probe: (tell: (line: string) => void) => Promise<Probed<A>>,
 ): Promise<A> {
   const progress = follow(shell);
   let last = "";
   try {
     const withinMs = call.duration("timeout") ?? usualMs;
     return await waitFor({ what, hint, withinMs, everyMs: 200, say: (text) => progress.say(text) }, async () => {
-      const seen = await probe().catch((error: unknown) => {
+      const seen = await probe(progress.tell).catch((error: unknown) => {
         if (!isOutage(error)) throw error;
         return { waiting: `${error.message}; still trying`, advanced: false };
       });
@@ -52,14 +55,22 @@ export async function followUntil<A>(
 async function followDeployments(following: Following, ids: readonly string[], goal: Goal): Promise<readonly DeploymentShown[]> {
   const read = () => Promise.all(ids.map((id) => readDeployment(following.connection.api, id)));
   if (following.call.switched("detach")) return await read();
+  const stuckPolls = new Map<string, number>();
   // A deployment has deadlines of its own.
   return await followUntil(
     following,
     `${ids.join(", ")} has ended`,
     "it goes on; see: aether deploy status",
     Infinity,
-    async () => {
+    async (tell) => {
       const all = await read();
+      for (const one of all) {
+        const text = stuckText(one);
+        if (text === undefined) continue;
+        const polls = (stuckPolls.get(one.id) ?? 0) + 1;
+        stuckPolls.set(one.id, polls);
+        if (polls === pollsBeforeNote) tell(`note: ${text}`);
+      }
       const isOver = all.every(({ state }) => isFinal(state));
       const rests =
         goal === "rest" &&

@@ -10,6 +10,7 @@ import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
 import { followUntil } from "./follow.ts";
 import { post, readService, readServices, servicesNamed, withApplications } from "./targets.ts";
+import { scaledText } from "./text.ts";
 
 const patienceMs = 600_000;
 
@@ -28,7 +29,7 @@ export const run: Run = (call, shell) =>
           const waiting = now.trouble === null ? await surplusText(api, now) : printable(now.trouble);
           return waiting === null ? { ready: now } : { waiting: `${name}: ${waiting}` };
         });
-    printResult(call, shell, service, `${name} is scaled to ${service.total}: ${service.ready} ready`);
+    printResult(call, shell, service, scaledText(service));
     return exit.done;
   });
 

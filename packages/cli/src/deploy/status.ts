@@ -13,7 +13,7 @@ import { clearScreen } from "../shell/screen.ts";
 import type { Shell } from "../shell/shell.ts";
 import { renderTable, type Column } from "../shell/table.ts";
 import { deploymentsNamed, readDeployment, withApplications } from "./targets.ts";
-import { countsText, nextText, stateText, statusText } from "./text.ts";
+import { countsText, nextText, stateText, statusText, stuckText } from "./text.ts";
 
 /** `live`: the counts of this moment. */
 type Status = DeploymentShown & { readonly live: Judgement | null };
@@ -54,7 +54,7 @@ async function readStatus(api: Api, id: string): Promise<Status> {
 const gist = (all: readonly Status[]): string => all.map((one) => `${stateText(one)} ${one.timeline.at(-1)?.at}`).join();
 
 function textOf(status: Status, withTimeline: boolean, shell: Shell): string {
-  const next = status.state === "observing" ? undefined : nextText(status);
+  const next = status.state === "observing" ? undefined : (nextText(status) ?? stuckText(status));
   const parts = [
     statusText(status, status.live, shell.paint),
     withTimeline ? renderTable(timelineColumns, status.timeline, false, shell.columns) : [],

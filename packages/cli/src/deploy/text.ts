@@ -1,8 +1,10 @@
 /** Deployments in words. */
-import type { DeploymentShown, DeploymentSummary, SideShown } from "@aether/core/application/shapes";
+import type { DeploymentShown, DeploymentSummary, DeployPlan, ServiceShown, SideShown } from "@aether/core/application/shapes";
 import type { Counts, Judgement } from "@aether/core/deployment/judge";
 import { isFinal } from "@aether/core/deployment/transitions";
 import type { Step } from "@aether/core/release/rollout";
+import { counted } from "../shell/counted.ts";
+import { momentText } from "../shell/moment.ts";
 import { printable } from "../shell/printable.ts";
 import type { Paint } from "../shell/shell.ts";
 import { humanDuration, renderTable } from "../shell/table.ts";
@@ -103,3 +105,36 @@ export const countsText = ({ stable, candidate }: Judgement): string =>
   Object.entries({ candidate, stable })
     .map(([name, { requests, errors, slow }]) => `${name}: ${requests} requests, ${errors} errors, ${slow} slow`)
     .join("; ");
+
+export function planLines({ services, replaced }: DeployPlan, isDry: boolean): readonly string[] {
+  const is = isDry ? "would be" : "is";
+  const lines = services.map(
+    ({ name, action, deployment, changes, total, totalBefore, rollout: { strategy, steps, holdMs } }) => {
+      const before = totalBefore === null || totalBefore === total ? "" : ` instead of ${totalBefore}`;
+      const [size, changed] = [
+        counted(total, "instance") + before,
+        changes.length === 0 ? "" : `; changed: ${changes.join(", ")}`,
+      ];
+      const hold = holdMs === 0 ? "" : `, then a hold of ${timeText(holdMs)}`;
+      return {
+        none: `${name} needs no new release; it has ${size}`,
+        amend: `${name} ${is} updated without a new release; it has ${size}${changed}`,
+        "under-way": `${name} is being released already, as ${deployment}`,
+        release: `${name} ${is} released as ${deployment}, with ${size}${changed}\n  ${strategy}: ${stepsText(steps)}${hold}`,
+      }[action];
+    },
+  );
+  return [...replaced.map((id) => `${id} ${is} rolled back`), ...lines];
+}
+
+/** During a deployment the instances of both releases add up to more than the total. */
+export function scaledText({ name, total, ready, sides }: ServiceShown): string {
+  const each = sides.map((side) => `${side.ready} ready of release ${side.release}`);
+  return `${name} is scaled to ${total}: ${sides.length > 1 ? each.join(", ") : `${ready} ready`}`;
+}
+
+/** The way out, while its instances do not start. */
+export const stuckText = ({ id, service, rollsBackAt }: DeploymentShown): string | undefined =>
+  rollsBackAt === null
+    ? undefined
+    : `unless its instances start, ${id} is rolled back at ${momentText(rollsBackAt).slice(11)} UTC; to do that now: aether rollback ${service}`;

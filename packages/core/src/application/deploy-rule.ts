@@ -1,16 +1,19 @@
 /** `DeployApplication`: compares a blueprint with what runs. All of it is accepted, or none. */
 import { DeploymentRequested, servicesMax } from "../deployment/events.ts";
 import { deploymentsOf, type Deployment } from "../deployment/state.ts";
+import { isForward } from "../deployment/transitions.ts";
 import { isSameJson } from "../kernel/canonical-json.ts";
 import { reject, type DecideContext, type Rejection } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import { sees, tenantOf } from "../kernel/tenancy.ts";
 import type { World } from "../kernel/world.ts";
 import { actorRefusal } from "../operator/decide.ts";
-import { deploymentId, floorOf, inPlaceReason, isSameContent, runsTheSame, workloadName } from "../release/release.ts";
+import { deploymentId, inPlaceReason, isSameContent, runsTheSame, workloadName } from "../release/release.ts";
 import type { DeclaredService, Release } from "../release/release.ts";
 import { fastRollout, stepsFault, type Rollout } from "../release/rollout.ts";
 import { routesRefusal } from "../routing/change.ts";
+import { pathFault } from "../routing/path.ts";
+import { isHttp } from "../routing/spec.ts";
 import { routings } from "../routing/state.ts";
 import { declareRefusal } from "../scheduler/workload-rules.ts";
 import { jsonBytes } from "../workload-spec/rules.ts";
@@ -18,6 +21,8 @@ import { workloads } from "../workload/state.ts";
 import { DeployApplication } from "./commands.ts";
 import { ServiceDeclared, ServiceReleased, ServiceScaled } from "./events.ts";
 import { numbered } from "./plan.ts";
+import { hasSize, sizeAfter, stableSizing } from "./resizing.ts";
+import { handoverHint, tlsWarnings } from "./route-advice.ts";
 import { scalingRefusal } from "./scaling-refusal.ts";
 import type { DeployPlan } from "./shapes.ts";
 import { services, type ServiceRow } from "./state.ts";
@@ -46,7 +51,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
   if (refusal !== null) return refusal;
 
   const members = world.by(services, "application", command.id);
-  const open = members.flatMap(({ id }) => deploymentsOf(world, id, "open").filter(isForward));
+  const open = members.flatMap(({ id }) => deploymentsOf(world, id, "open").filter(({ row }) => isForward(row.state)));
   const going = command.services.map((declared) => changeOf(world, declared, command.force, open));
   const isOvertaken = open.length > 0 && going.some(({ action }) => action === "release" || action === "amend");
   if (isOvertaken && command.replace !== true)
@@ -70,11 +75,13 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
       action,
       deployment: action === "release" || action === "under-way" ? deploymentId(declared.name, release.number) : null,
       changes: row?.stable ? changedFields(row.stable, release) : [],
-      total: sizeOf(row, declared).total,
+      total: sizeOf({ row, declared, action }).total,
+      totalBefore: row === undefined ? null : stableSizing(row).total,
       rollout,
     })),
     replaced: replaced.map(({ id }) => id),
     missing: members.map(({ id }) => id).filter((id) => command.services.every(({ name }) => name !== id)),
+    warnings: [...new Set(command.services.flatMap(({ content }) => tlsWarnings(world, content)))],
   };
   const events = [
     ...replaced.flatMap((each) => abort(each, "replaced by a newer release")),
@@ -87,9 +94,6 @@ const ofTenant = ({ content, ...rest }: DeclaredService, tenant: string): Declar
   ...rest,
   content: { ...content, spec: { ...content.spec, tenant } },
 });
-
-/** One that drains or rolls back only has to end, and the next is queued behind it. */
-const isForward = ({ row }: Deployment): boolean => row.state !== "draining" && row.state !== "rolling-back";
 
 function changeOf(world: World, declared: DeclaredService, force: boolean | undefined, open: readonly Deployment[]): Change {
   const { name, content, settings } = declared;
@@ -109,14 +113,8 @@ function changeOf(world: World, declared: DeclaredService, force: boolean | unde
   return { ...change, action: "release", release, rollout: isAlone ? fastRollout(settings.rollout) : settings.rollout };
 }
 
-/** A total from `aether scale` stays until the blueprint's own numbers change. */
-function sizeOf(row: ServiceRow | undefined, { settings }: DeclaredService): { readonly total: number; readonly floor: number } {
-  const floor = floorOf(settings);
-  const isSame = row?.settings.instances === settings.instances && row.settings.scaling?.min === settings.scaling?.min;
-  // What the load has added is taken away only by scaling.
-  if (!isSame) return { total: Math.max(settings.instances, (settings.scaling && row?.total) ?? 0), floor };
-  return row.settings.minAvailable === settings.minAvailable ? row : { total: Math.max(row.total, floor), floor };
-}
+const sizeOf = ({ row, declared, action }: Pick<Change, "row" | "declared" | "action">) =>
+  sizeAfter(row, declared.settings, action === "release" ? "new" : action === "under-way" ? action : "none");
 
 function eventsOf(
   { id: application, tenant, stage }: Deploy,
@@ -127,9 +125,8 @@ function eventsOf(
   const events: DomainEvent[] = [];
   if (row === undefined || row.stage !== (stage ?? null) || !isSameJson(row.settings, settings))
     events.push(ServiceDeclared.of(name, { application, tenant: tenant ?? null, stage: stage ?? null, settings }));
-  const { total, floor } = sizeOf(row, declared);
-  if (row !== undefined && (total !== row.total || floor !== row.floor))
-    events.push(ServiceScaled.of(name, { total, floor, cause: "the blueprint changed" }));
+  const size = sizeOf({ row, declared, action });
+  if (row !== undefined && !hasSize(row, size)) events.push(ServiceScaled.of(name, { ...size, cause: "the blueprint changed" }));
   if (action === "amend") events.push(ServiceReleased.of(name, { release }));
   if (action !== "release") return events;
   const together = all.flatMap((other) =>
@@ -208,6 +205,7 @@ function serviceRefusal(
   const why = inPlaceReason(content.spec) ?? (content.inPlace ? "has in_place = true" : undefined);
   const fault =
     stepsFault(settings.rollout.steps) ??
+    content.routes.filter(isHttp).flatMap(({ path }) => pathFault(path) ?? [])[0]?.message ??
     (content.spec.type !== "service" || content.spec.tenant !== tenant
       ? "its spec must be of a service of the application's tenant"
       : undefined) ??
@@ -216,9 +214,10 @@ function serviceRefusal(
     (why !== undefined && (!content.inPlace || settings.rollout.steps.length > 1)
       ? `it ${why}, so only the strategy immediate can replace it, in place`
       : undefined);
-  return fault === undefined
-    ? releaseRefusal(world, context, name, release, dryRun)
-    : reject("invalid", `service ${name}: ${fault}`, "see docs/blueprint-toml.md");
+  if (fault !== undefined) return reject("invalid", `service ${name}: ${fault}`, "see docs/blueprint-toml.md");
+  const refusal = releaseRefusal(world, context, name, release, dryRun);
+  const hint = refusal?.reason === "conflict" ? handoverHint(world, id, name, content.routes) : undefined;
+  return refusal === null || hint === undefined ? refusal : reject("conflict", refusal.message, hint);
 }
 
 /** What `aether run` would refuse of its workload, and routes that another service has. */

@@ -9,12 +9,20 @@ const first = { v: 1, level: 4 } as const;
 const declaration = { application: Name, tenant: Schema.NullOr(Name), stage: Schema.NullOr(Name), settings: Settings };
 const size = { total: Total, floor: Total };
 
+const Sizing = Schema.Struct({ ...size, settings: Settings });
+export type Sizing = typeof Sizing.Type;
+
 /** A service in a backup. */
 export const Desired = Schema.Struct({ ...declaration, ...size, release: Schema.NullOr(Release) });
 export type Desired = typeof Desired.Type;
 
 export const ServiceDeclared = defineEvent({ ...first, type: "ServiceDeclared", fields: declaration });
-export const ServiceScaled = defineEvent({ ...first, type: "ServiceScaled", fields: { ...size, cause: text(300) } });
+/** `before`: what the stable release keeps until the candidate that has brought these numbers takes its place. */
+export const ServiceScaled = defineEvent({
+  ...first,
+  type: "ServiceScaled",
+  fields: { ...size, cause: text(300), before: Schema.optionalKey(Sizing) },
+});
 /** It is the stable release from now on. With the number of the stable one, it amends that. */
 export const ServiceReleased = defineEvent({ ...first, type: "ServiceReleased", fields: { release: Release } });
 export const ServiceRestored = defineEvent({ ...first, type: "ServiceRestored", fields: Desired.fields });

@@ -15,7 +15,10 @@ const refusalsMax = 3;
 export function brokenBy({ placements }: Side, { requestedAt }: DeploymentRow): string | undefined {
   const own = placements.filter(({ row }) => row.placed.at >= requestedAt);
   const crashed = own.find(({ row }) => (row.report?.state.restarts ?? 0) >= crashesMax);
-  if (crashed !== undefined) return `${nameOf(crashed)} crashed twice: ${lastWord(crashed)}`;
+  if (crashed !== undefined) {
+    const why = lastWord(crashed);
+    return `${nameOf(crashed)} ${why.startsWith("its health check") ? "was restarted" : "crashed"} twice: ${why}`;
+  }
   const ended = own.find(({ row }) => row.stop === null && (row.ended === "failed" || row.ended === "succeeded"));
   if (ended !== undefined) return `${nameOf(ended)} has ended: ${lastWord(ended)}`;
   const [refused] =
@@ -59,7 +62,13 @@ export function deadlineOf(world: World, side: Side, row: DeploymentRow, now: nu
 export const provenAt = ({ ready, size }: Side, row: DeploymentRow): number =>
   ready.length < size ? Infinity : Math.max(0, ...ready.map(({ at }) => at + row.rollout.healthyMs));
 
-export function preparationText(world: World, { workload, ready, size, placements }: Side, now: number): string {
+export function preparationText(world: World, side: Side, now: number): string {
+  const why = hindranceOf(world, side, now);
+  return `${side.ready.length} of ${side.size} ready${why === undefined ? "" : `; ${why}`}`;
+}
+
+/** What keeps an instance from being placed or from becoming ready. */
+export function hindranceOf(world: World, { workload, placements }: Side, now: number): string | undefined {
   const stored = world.get(workloads, workload);
   const waiting =
     stored &&
@@ -69,9 +78,7 @@ export function preparationText(world: World, { workload, ready, size, placement
   const troubled = placements.find(
     (each) => isActive(each.row) && !isReady(world, each) && (each.row.report?.state.message ?? "") !== "",
   );
-  const why =
-    waiting === undefined ? troubled && `${nameOf(troubled)}: ${lastWord(troubled)}` : `it waits for a node: ${waiting}`;
-  return `${ready.length} of ${size} ready${why === undefined ? "" : `; ${why}`}`;
+  return waiting === undefined ? troubled && `${nameOf(troubled)}: ${lastWord(troubled)}` : `it waits for a node: ${waiting}`;
 }
 
 const nameOf = ({ row }: Placement): string => `${row.workload}.${row.slot}`;

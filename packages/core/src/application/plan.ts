@@ -17,6 +17,7 @@ import { planOf } from "../scheduler/plan.ts";
 import { workloads } from "../workload/state.ts";
 import { ServiceRemoved, ServiceRestoreBegun } from "./events.ts";
 import { progressOf } from "./progress.ts";
+import { sizeReturned } from "./resizing.ts";
 import { sidesOf } from "./sides.ts";
 import { services, type Service } from "./state.ts";
 import { routingOf } from "./traffic-plan.ts";
@@ -55,7 +56,8 @@ export function planService(world: World, service: Service, now: number): Servic
     deployment === undefined
       ? betweenDeployments(world, service)
       : progressOf({ world, now, service, sides, deployment, isRouted: routed.length === 0, routesFault, isDue });
-  return { events: [...routed, ...takeDowns, ...workloadEventsOf(world, service, sides.running), ...next], againAt };
+  const sized = [...sizeReturned(world, service), ...workloadEventsOf(world, service, sides.running)];
+  return { events: [...routed, ...takeDowns, ...sized, ...next], againAt };
 }
 
 function routingEventsOf(

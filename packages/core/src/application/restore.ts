@@ -5,13 +5,15 @@ import type { BackupCodec } from "../kernel/noun.ts";
 import { stepsFault } from "../release/rollout.ts";
 import { specFaults } from "../workload-spec/rules.ts";
 import { Desired, ServiceRemovalOrdered, ServiceRestored } from "./events.ts";
+import { stableSizing } from "./resizing.ts";
 import type { ServiceRow } from "./state.ts";
 
 /** `removing` is wanted, too: a new cluster must not bring such a service back. */
 type Wanted = Desired & { readonly removing?: true };
 
-function wantedOf({ application, tenant, stage, settings, total, floor, stable, restored, removing }: ServiceRow): Wanted {
-  return { application, tenant, stage, settings, total, floor, release: restored ?? stable, ...(removing && { removing }) };
+function wantedOf(row: ServiceRow): Wanted {
+  const { application, tenant, stage, stable, restored, removing } = row;
+  return { application, tenant, stage, ...stableSizing(row), release: restored ?? stable, ...(removing && { removing }) };
 }
 
 /** A restored release is deployed under a new number. */
@@ -22,7 +24,12 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
   v: 1,
   upcast: {},
   wanted: wantedOf,
-  observed: ({ stable, previous, restored, scaled }) => ({ previous, scaled, ...(restored !== null && { stable }) }),
+  observed: ({ stable, previous, restored, scaled, before, total, floor, settings }) => ({
+    previous,
+    scaled,
+    ...(restored !== null && { stable }),
+    ...(before && { before, total, floor, settings }),
+  }),
   row(wanted, observed) {
     const { release, removing = false, ...declared } = wanted as Wanted;
     const seen = observed as Pick<ServiceRow, "previous" | "scaled"> & Partial<Pick<ServiceRow, "stable">>;

@@ -13,6 +13,7 @@ import * as commands from "./commands.ts";
 import { releaseRefusal } from "./deploy-rule.ts";
 import { ServiceRemovalOrdered, ServiceScaled } from "./events.ts";
 import { numbered, planService } from "./plan.ts";
+import { hasSize } from "./resizing.ts";
 import { services, visibleService, type Service } from "./state.ts";
 
 export function noService(world: World, caller: Identity, name: string): Rejection {
@@ -35,9 +36,12 @@ export const serviceRules = [
         return reject("conflict", `${id} has a floor of ${floor} instances`, `aether scale ${id} --instances N sets it`);
       // Scaling may have decided just before an operator stopped the service.
       const isLate = row.total === 0 && actor.role === "member" && floor === 0;
-      if (isLate || (total === row.total && floor === row.floor)) return { events: [] };
+      // A person's number holds for both sides, and for good. The load only adds to the stable side.
+      const before = actor.role === "member" && row.before && { ...row.before, total: Math.max(total, row.before.total) };
+      const size = { total, floor, ...(before && { before }) };
+      if (isLate || hasSize(row, size)) return { events: [] };
       const refusal = total > row.total && row.stable !== null ? specRefusal(world, actor, row.stable.spec) : null;
-      return refusal ?? { events: [ServiceScaled.of(id, { total, floor, cause })] };
+      return refusal ?? { events: [ServiceScaled.of(id, { ...size, cause })] };
     }),
   ),
   commands.RevertService.decidedBy(

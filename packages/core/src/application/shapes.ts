@@ -20,6 +20,8 @@ export const DeployPlan = Schema.Struct({
       /** Fields in which it differs from the stable release. */
       changes: Texts,
       total: Count,
+      /** Null for a new service. */
+      totalBefore: maybe(Count),
       rollout: Rollout,
     }),
   ),
@@ -27,6 +29,8 @@ export const DeployPlan = Schema.Struct({
   replaced: Texts,
   /** Services of the application that the blueprint lacks. They run on. */
   missing: Texts,
+  /** What will not work, each with its remedy. */
+  warnings: Texts,
 });
 export type DeployPlan = typeof DeployPlan.Type;
 
@@ -70,6 +74,8 @@ export const DeploymentShown = named(
     /** While it is under way. */
     stable: maybe(SideShown),
     candidate: maybe(SideShown),
+    /** While something keeps its instances from starting: when it is rolled back if that lasts. */
+    rollsBackAt: maybe(Count),
     /** The last that was recorded. */
     judgement: maybe(Judgement),
     timeline: Schema.Array(

@@ -5,7 +5,7 @@ import type { World } from "../kernel/world.ts";
 import { workloadName } from "../release/release.ts";
 import { whole } from "../release/rollout.ts";
 import { addressesOf } from "./addresses.ts";
-import { preparationText } from "./health.ts";
+import { deadlineOf, hindranceOf, preparationText } from "./health.ts";
 import type { DeploymentShown, DeploymentSummary, ServiceShown, SideShown } from "./shapes.ts";
 import { sidesOf, type Side, type Sides } from "./sides.ts";
 import type { Service } from "./state.ts";
@@ -78,11 +78,13 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
   const { state, timeline } = deployment.row;
   const sides = sidesOf(world, service);
   const { stable, candidate } = sides.deployment?.id === deployment.id && state !== "draining" ? sides : {};
+  const isHindered = state === "preparing" && candidate !== undefined && hindranceOf(world, candidate, now) !== undefined;
   return {
     ...summarise(service, deployment),
     ...(state === "preparing" && candidate !== undefined && { reason: preparationText(world, candidate, now) }),
     stable: stable === undefined ? null : showSide(stable, sides),
     candidate: candidate === undefined ? null : showSide(candidate, sides),
+    rollsBackAt: isHindered ? deadlineOf(world, candidate, deployment.row, now).at : null,
     judgement: timeline.findLast((entry) => entry.judgement !== undefined)?.judgement ?? null,
     timeline: timeline.map((entry) => ({ ...entry, step: entry.step + 1 })),
   };

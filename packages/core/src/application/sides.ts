@@ -32,11 +32,14 @@ export interface Sides {
 }
 
 export function sidesOf(world: World, service: Service): Sides {
-  const { total, stable: release, removing } = service.row;
+  const { total, stable: release, removing, before } = service.row;
   const deployment = activeOf(world, service.id);
   const row = deployment?.row.state === "draining" ? undefined : deployment?.row;
-  const stable = release === null ? undefined : sideOf(world, service.id, release, stableSize(total, row));
-  const candidate = row && sideOf(world, service.id, row.release, instancesFor(total, stepOf(row).size));
+  const kept = before?.total ?? total;
+  const stable = release === null ? undefined : sideOf(world, service.id, release, stableSize(kept, row));
+  // In place, the surplus must outlast a release that fails.
+  const size = release?.inPlace === true && row?.release.inPlace === true ? Math.max(total, kept) : total;
+  const candidate = row && sideOf(world, service.id, row.release, instancesFor(size, stepOf(row).size));
   const only = (side: Side | undefined): Sides => ({
     deployment,
     stable,

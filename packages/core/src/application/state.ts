@@ -4,7 +4,7 @@ import { sees } from "../kernel/tenancy.ts";
 import type { Stored, Table, World } from "../kernel/world.ts";
 import { floorOf, runsTheSame, type Release } from "../release/release.ts";
 import { artifactsOf } from "../workload-spec/artifacts.ts";
-import type { Desired, ServiceEvent } from "./events.ts";
+import type { Desired, ServiceEvent, Sizing } from "./events.ts";
 
 export interface ServiceRow extends Omit<Desired, "release"> {
   /** Null until the first deployment has completed. */
@@ -14,6 +14,8 @@ export interface ServiceRow extends Omit<Desired, "release"> {
   readonly restored: Release | null;
   /** The last change of the total or the floor. */
   readonly scaled: { readonly at: number; readonly by: string; readonly cause: string } | null;
+  /** The stable release's, while a candidate has other numbers. */
+  readonly before?: Sizing;
   readonly removing: boolean;
 }
 export type Service = Stored<ServiceRow>;
@@ -41,6 +43,8 @@ export function visibleService(world: World, caller: Pick<Identity, "name">, nam
 
 const fresh = { stable: null, previous: null, restored: null, scaled: null, removing: false } as const;
 
+const settled = ({ before: _before, ...row }: ServiceRow): ServiceRow => row;
+
 export function evolveService(
   row: ServiceRow | undefined,
   event: ServiceEvent,
@@ -61,14 +65,18 @@ export function evolveService(
     if (row === undefined) return { ...fresh, ...declared, stable: release };
     const amends = release !== null && row.stable !== null && runsTheSame(release, row.stable);
     const stable = amends ? { ...release, number: row.stable.number } : row.stable;
-    return { ...row, ...declared, stable, restored: amends ? null : release, removing: false };
+    return { ...settled(row), ...declared, stable, restored: amends ? null : release, removing: false };
   }
   if (row === undefined) throw new Error(`${event.type} of service ${event.id}, which does not exist`);
   switch (event.type) {
-    case "ServiceScaled":
-      return { ...row, total: event.total, floor: event.floor, scaled: { at, by: actor.name, cause: event.cause } };
+    case "ServiceScaled": {
+      const { total, floor, cause, before } = event;
+      return { ...settled(row), total, floor, scaled: { at, by: actor.name, cause }, ...(before && { before }) };
+    }
     case "ServiceReleased":
-      return { ...row, stable: event.release, previous: row.stable?.number === event.release.number ? row.previous : row.stable };
+      return row.stable?.number === event.release.number
+        ? { ...row, stable: event.release }
+        : { ...settled(row), stable: event.release, previous: row.stable };
     case "ServiceRestoreBegun":
       return { ...row, restored: null };
     case "ServiceRemovalOrdered":

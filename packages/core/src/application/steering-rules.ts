@@ -34,7 +34,7 @@ export const steeringRules = [
   ),
   commands.PauseDeployment.decidedBy(
     withDeployment((deployment, { reason }) => {
-      if (deployment.row.state === "waiting") return nothing;
+      if (deployment.row.state === "waiting") return pauseRefusal(deployment) ?? nothing;
       if (!allows(deployment.row.state, "pause-requested")) return illegal(deployment, "paused");
       return {
         events: [advance(deployment, "pause-requested", "waiting", { waitsFor: "paused", reason: noted("paused", reason) })],
@@ -76,6 +76,23 @@ export function abort(deployment: Deployment, reason: string): readonly DomainEv
   return allows(deployment.row.state, "rollback-requested")
     ? [advance(deployment, "rollback-requested", "rolling-back", { reason })]
     : [];
+}
+
+/** These waits end by themselves, and a pause would not prevent that. */
+function pauseRefusal({ id, row: { waiting, rollout } }: Deployment): Rejection | undefined {
+  if (waiting?.for === "proxy-behind")
+    return reject(
+      "illegal_transition",
+      `${id} waits for an entrance, and goes on when that confirms`,
+      "pause it then; see: aether routes list",
+    );
+  if (waiting?.for !== "gate" || rollout.gateMs === null) return undefined;
+  const hint = `to go on: aether deploy promote ${id}; to go back: aether deploy rollback ${id}`;
+  return reject(
+    "illegal_transition",
+    `${id} waits at a gate, and a pause cannot stop its gate_timeout of ${rollout.gateMs / 1_000} s`,
+    hint,
+  );
 }
 
 const noted = (what: string, reason = ""): string => (reason === "" ? what : `${what}: ${reason}`);

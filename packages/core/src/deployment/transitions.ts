@@ -72,3 +72,6 @@ export const allows = (from: State, trigger: Trigger, to?: State): boolean =>
   deploymentTransitions[from][trigger]?.some((each) => each === (to ?? each)) === true;
 
 export const isFinal = (state: State): boolean => Object.keys(deploymentTransitions[state]).length === 0;
+
+/** One that drains or rolls back only has to end, and the next is queued behind it. */
+export const isForward = (state: State): boolean => !isFinal(state) && state !== "draining" && state !== "rolling-back";

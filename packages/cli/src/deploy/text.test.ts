@@ -1,0 +1,30 @@
+import { expect, it } from "vitest";
+import type { DeploymentShown, DeployPlan, ServiceShown } from "@aether/core/application/shapes";
+import { rolloutOf } from "@aether/core/release/testing/releases";
+import { planLines, scaledText, stuckText } from "./text.ts";
+
+it("a plan names a change of the count", () => {
+  const web = { name: "web", action: "release", deployment: "web.2", changes: [], total: 1, rollout: rolloutOf() } as const;
+  const plan = (totalBefore: number): DeployPlan => ({
+    services: [{ ...web, totalBefore }],
+    replaced: [],
+    missing: [],
+    warnings: [],
+  });
+  expect(planLines(plan(3), true)[0]).toContain("with 1 instance instead of 3\n");
+  expect(planLines(plan(1), true)[0]).toContain("with 1 instance\n");
+});
+
+it("scaling counts two releases apart", () => {
+  const sides = [3, 1].map((ready, at) => ({ release: at + 1, ready }));
+  expect(scaledText({ name: "api", total: 3, ready: 4, sides } as unknown as ServiceShown)).toBe(
+    "api is scaled to 3: 3 ready of release 1, 1 ready of release 2",
+  );
+});
+
+it("a release that does not start says when it is rolled back, and how to do that now", () => {
+  const stuck = { id: "web.2", service: "web", rollsBackAt: 600_000 };
+  expect(stuckText(stuck as unknown as DeploymentShown)).toMatch(
+    /web.2 is rolled back at 00:10:00 UTC; .*now: aether rollback web$/,
+  );
+});

@@ -1,0 +1,73 @@
+/** What a person is told when a blueprint or an order cannot have its effect. */
+import { expect, it } from "vitest";
+import { levelOfSpec } from "@aether/core/workload-spec/level";
+import { serviceText, servingSite } from "./testing/site.ts";
+
+const routed = (keys: string): string => serviceText(1).replace('.com" }', `.com", ${keys} }`);
+
+it("a plan warns of a certificate that cannot be had", async () => {
+  const site = await servingSite();
+  const warnings = async (keys: string) => (await site.deploy(routed(keys), undefined, { dryRun: true })).warnings;
+  expect(await warnings('tls_secret = "no/such"')).toEqual([
+    expect.stringMatching(/web.example.com .*aether secret set no\/such/),
+  ]);
+  expect(await warnings('tls = "acme"')).toEqual([expect.stringMatching(/no ACME server.*aether tls acme/)]);
+  expect(await warnings('tls = "cluster"')).toEqual([]);
+});
+
+it("a release that no node can run says when it is rolled back, and is so then", async () => {
+  const site = await servingSite();
+  const start = site.clock.now();
+  await site.deploy(serviceText(2, 'memory = "900GiB"\ndeployment.progress_deadline = "30s"'));
+  expect(site.deployment("web.2")).toMatchObject({ state: "preparing", rollsBackAt: expect.closeTo(start + 30_000, -3) });
+  await site.pass(20_000);
+  expect(site.deployment("web.2")).toMatchObject({ state: "rolled-back", rollsBackAt: null });
+});
+
+it("a renamed service is told how to get its route, and that works", async () => {
+  const site = await servingSite();
+  const renamed = serviceText(1).replace('"web"', '"front"');
+  expect(site.try(site.command(renamed))).toMatchObject({
+    rejection: { hint: expect.stringMatching(/rename.*apps remove web/) },
+  });
+  await site.deploy(renamed.replace(/routes = .*/, 'ports = [{ name = "http" }]'));
+  await site.order("RemoveService", "web");
+  await site.pass(1_000);
+  await site.deploy(renamed);
+  expect(site.split("front")).toBe("front-r1 100% ×4");
+});
+
+it("a pause is refused where it would not stop the clock", async () => {
+  const site = await servingSite();
+  await site.deploy(serviceText(2, 'deployment = { gate = true, gate_timeout = "1m" }'), "blue-green");
+  expect(site.refusal({ type: "PauseDeployment", id: "web.2" })).toMatch(/^illegal_transition: .*gate_timeout/);
+});
+
+it("a pause is refused while an entrance is late, since its receipt would end the wait", async () => {
+  const site = await servingSite();
+  site.losesReceipts = true;
+  await site.deploy(serviceText(2), "canary");
+  await site.pass(46_000);
+  expect(site.refusal({ type: "PauseDeployment", id: "web.2" })).toMatch(/^illegal_transition: .*entrance/);
+});
+
+it("a path that another client has not normalised is refused", async () => {
+  const site = await servingSite();
+  for (const path of ["/a/../b", "/%c3%bc"]) {
+    const command = JSON.parse(JSON.stringify(site.command(routed('path = "/x"'))).replace('"/x"', `"${path}"`));
+    expect(site.refusal(command)).toMatch(/^invalid: service web: the path/);
+  }
+});
+
+it("a failing health check is not called a crash", async () => {
+  const site = await servingSite();
+  await site.deploy(serviceText(2), "canary");
+  site.report("web-r2", { restarts: 2, message: "its health check failed: status 500; it restarts after 2 s" });
+  await site.pass();
+  expect(site.deployment("web.2").reason).toBe("web-r2.0 was restarted twice: its health check failed: status 500");
+});
+
+it("a release's workload needs level 4 in a restore", async () => {
+  const { service: _service, ...plain } = (await servingSite()).show("web-r1").spec;
+  expect([levelOfSpec({ ...plain, service: "web" }), levelOfSpec(plain)]).toEqual([4, 3]);
+});
