@@ -27,6 +27,8 @@ export interface Pace {
   readonly perSecond: number;
   /** How long a long request, a streamed answer and a websocket last. Each entrance has one of each at a time. */
   readonly longMs: number;
+  /** Every fifth short request takes so long. That is then the 95th percentile, so a busy machine makes no release slow. */
+  readonly tailMs?: number;
 }
 
 const answerMs = 30_000;
@@ -55,10 +57,10 @@ export class Load {
   readonly #loops: readonly Promise<void>[];
   #endsAt = performance.now() + lifeMs;
 
-  constructor(service: string, entrances: readonly Entrance[], { perSecond, longMs }: Pace) {
+  constructor(service: string, entrances: readonly Entrance[], { perSecond, longMs, tailMs = 0 }: Pace) {
     this.#host = hostOf(service);
     this.#loops = entrances.flatMap((at) => [
-      this.#paced(at, (1_000 * entrances.length) / perSecond),
+      this.#paced(at, (1_000 * entrances.length) / perSecond, tailMs),
       this.#repeat(() => this.#ask("long", at, `/sleep/${longMs}`)),
       this.#repeat(() => this.#ask("stream", at, `/stream/${longMs}`)),
       this.#repeat(() => this.#record("websocket", at, (seen) => this.#chat(at, longMs, seen))),
@@ -74,9 +76,12 @@ export class Load {
     return this.exchanges;
   }
 
-  async #paced(at: Entrance, gapMs: number): Promise<void> {
+  async #paced(at: Entrance, gapMs: number, tailMs: number): Promise<void> {
     for (let [count, due] = [0, performance.now()]; performance.now() < this.#endsAt; count++) {
-      const asked = this.#ask(count % 2 === 0 ? "GET" : "POST", at, "/").then(() => void this.#open.delete(asked));
+      const path = `/sleep/${count % 5 === 0 ? tailMs : 0}`;
+      const asked = this.#ask(count % 2 === 0 ? "GET" : "POST", at, tailMs === 0 ? "/" : path).then(
+        () => void this.#open.delete(asked),
+      );
       this.#open.add(asked);
       // After a stall it makes up for at most a second.
       due = Math.max(due + gapMs, performance.now() - 1_000);

@@ -80,7 +80,7 @@ ${deployment}
 command = ${JSON.stringify(command ?? [process.execPath, join(this.operator.folder, "shop.mjs")])}
 instances = ${instances}
 memory = "128MiB"
-environment = { RELEASE = "${version}", FAULT = "${fault}" }
+environment = { RELEASE = "${version}", FAULT = "${fault}", SLOW_MS = "2000" }
 health = { path = "/up", interval = "${checkMs}ms", failures = ${30_000 / checkMs} }
 routes = [{ host = "${hostOf(service)}" }]`;
     const parsed = parseBlueprint(text, { env: {}, isFile: () => false, readText: () => "" });

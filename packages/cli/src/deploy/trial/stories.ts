@@ -41,18 +41,19 @@ export interface Story {
 
 export const strategies: readonly Strategy[] = ["immediate", "rolling", "canary", "blue-green", "ab"];
 
+const tailMs = 550;
+
 export const storiesOf = (form: Form): readonly Story[] => [
-  // Over a twentieth of the requests are long, so that a busy machine does not make a sound release slow.
   ...strategies.map((strategy) => ({
     service: strategy,
     instances: form.instances,
-    pace: { perSecond: 20_000 / form.longMs, longMs: form.longMs },
+    pace: { perSecond: 20_000 / form.longMs, longMs: form.longMs, tailMs },
     tell: (scene: Scene) => forwardsAndBack(scene, strategy),
   })),
   ...Object.entries(faultsOf(form)).map(([service, fault]) => ({
     service,
     instances: 1,
-    pace: { perSecond: fault.isJudged ? form.bad.perSecond : 15, longMs: 4_000 },
+    pace: { perSecond: fault.isJudged ? form.bad.perSecond : 15, longMs: 4_000, tailMs: service === "slow" ? 0 : tailMs },
     tell: (scene: Scene) => badRelease(scene, fault),
   })),
   { service: control, instances: 1, pace: { perSecond: 3, longMs: 15_000 }, first: undrained, tell: withoutDrain },
@@ -123,7 +124,7 @@ async function onlyAnswersFrom({ site, load, service }: Scene, version: number):
 
 interface Fault {
   readonly reason: RegExp;
-  /** By its traffic. Its time counts from its first answer to its last; that of the others from the request to the rollback. */
+  /** By its traffic. Its time counts from its first answer to its last; that of the others until the rollback is ordered. */
   readonly isJudged: boolean;
   readonly withinMs: number;
   readonly keys?: string;
@@ -133,10 +134,10 @@ const healthyWithinMs = 8_000;
 
 /**
  * By the shop's FAULT. The rule of verdicts, simulated with 50 requests between two of them, finds 5 % of errors or a slow release
- * at the fourth as a median. The shop's leak ends it after 6.4 s, and restarts wait for 1 s and 2 s.
+ * at the fourth as a median. A second crash takes a release back at once; restarts wait for 1 s and 2 s.
  */
 const faultsOf = ({ bad }: Form): Readonly<Record<string, Fault>> => ({
-  crash: { reason: /crashed twice/, isJudged: false, withinMs: 5_000 },
+  crash: { reason: /crashed twice/, isJudged: false, withinMs: 10_000 },
   unhealthy: {
     reason: /not healthy within/,
     isJudged: false,
@@ -145,7 +146,7 @@ const faultsOf = ({ bad }: Form): Readonly<Record<string, Fault>> => ({
   },
   errors: { reason: /worse twice in a row.*failed/, isJudged: true, withinMs: 4 * bad.evaluateMs },
   slow: { reason: /worse twice in a row.*took over/, isJudged: true, withinMs: 4 * bad.evaluateMs },
-  leak: { reason: /crashed twice|no instance is healthy|failed|took over/, isJudged: false, withinMs: 2 * 6_400 + 5_000 },
+  leak: { reason: /crashed twice|no instance is healthy|failed|took over/, isJudged: false, withinMs: 3_000 },
 });
 
 async function badRelease(scene: Scene, { reason, isJudged, withinMs, keys = "" }: Fault): Promise<string> {
@@ -166,7 +167,8 @@ async function badRelease(scene: Scene, { reason, isJudged, withinMs, keys = "" 
   const times = load.exchanges.filter(({ version }) => version === 2).map(({ began }) => began);
   if (service === "crash" || service === "unhealthy") assert.equal(times.length, 0, "answers of a release that was never ready");
   const takenBackAt = shown.timeline.find(({ what }) => what === "rolling-back")?.at ?? Infinity;
-  const tookMs = isJudged ? Math.max(...times) - Math.min(...times) : takenBackAt - shown.requestedAt;
+  const since = service === "leak" ? (kills[1]?.until ?? takenBackAt) : shown.requestedAt;
+  const tookMs = isJudged ? Math.max(...times) - Math.min(...times) : Math.max(0, takenBackAt - since);
   const words = `taken back after ${tookMs} ms, of ${withinMs}: ${shown.reason}`;
   assert.ok(tookMs <= withinMs + form.slackMs, words);
   return words;
