@@ -104,7 +104,7 @@ describe("source files", () => {
         /^packages\/[a-z]+\/(bin|released)\//.test(file) ||
         /^packages\/core\/src\/[a-z-]+\/testing\/samples\.ts$/.test(file) ||
         file === "packages/cli/src/aether.ts" ||
-        file === "packages/cli/src/deploy/trial/main.ts" ||
+        file === "packages/cli/src/deploy/testing/main.ts" ||
         file === "packages/node/src/aetherd.ts" ||
         file === "packages/node/src/daemon/aetherd-agent.ts" ||
         file === "packages/node/src/daemon/testing/deadman-guest.ts" ||

@@ -21,7 +21,7 @@ const link = {
   send: (text: string): void => {
     if (text.startsWith('{"t":"view"')) got.views += 1;
     else if (text.includes('"lease":true')) got.leases += 1;
-    else throw new Error(`an agent was sent ${text}`);
+    else if (!text.startsWith('{"t":"broadcast"')) throw new Error(`an agent was sent ${text}`);
   },
   close: () => undefined,
 };

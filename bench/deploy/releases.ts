@@ -2,8 +2,8 @@
 import { Agent } from "node:http";
 import { text } from "node:stream/consumers";
 import type { HistoryAnswer } from "@aether/cli/context/api";
-import { Load, readAnswer, send } from "@aether/cli/deploy/trial/load";
-import { hostOf, type Entrance, type Site } from "@aether/cli/deploy/trial/site";
+import { Load, readAnswer, send } from "@aether/cli/deploy/testing/load";
+import { hostOf, type Entrance, type Site } from "@aether/cli/deploy/testing/site";
 import { sideHeader } from "@aether/core/application/traffic-plan";
 import { pause, say } from "../stage.ts";
 import { splitPercent, type Releases, type Share } from "./tables.ts";

@@ -3,7 +3,7 @@ import { execFile, spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { hostOf, type Site } from "@aether/cli/deploy/trial/site";
+import { hostOf, type Site } from "@aether/cli/deploy/testing/site";
 import type { RoutingShown } from "@aether/core/routing/routes";
 import { freePort, get } from "@aether/node/agent/entrance/testing/instance";
 import { processOf } from "@aether/node/agent/runtime/processes";

@@ -25,7 +25,10 @@ export const run: Run = (call, shell) =>
     );
   });
 
-/** Of services that are released together, some may be at 100 % already. One that cannot complete is refused before the others do; one that cannot pause, after. */
+/**
+ * Of services that are released together, some may be at 100 % already. One that cannot complete is refused before the others do;
+ * one that cannot pause, after.
+ */
 function addressed(all: readonly DeploymentSummary[], verb: Verb): readonly DeploymentSummary[] {
   const behind = all.filter(({ state }) => state !== "holding" && state !== "draining");
   if (verb === "promote") return behind.length === 0 ? all : behind;

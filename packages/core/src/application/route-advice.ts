@@ -12,11 +12,15 @@ import { services } from "./state.ts";
 export const tlsWarnings = (world: World, { routes, spec }: Content): readonly string[] =>
   routes.filter(isHttp).flatMap(({ host, tls }) => {
     if (tls === "acme" && world.count(acmeServers) === 0)
-      return `${host} gets no certificate, since no ACME server is named; an operator of the cluster names one: aether tls acme URL --email ADDRESS --agree-terms`;
+      return (
+        `${host} gets no certificate, since no ACME server is named; ` +
+        `an operator of the cluster names one: aether tls acme URL --email ADDRESS --agree-terms`
+      );
     const path = typeof tls === "object" ? pathOf(inTenant(tls.secret, spec.tenant)) : undefined;
     return path === undefined || sealedAt(world, path) !== undefined
       ? []
-      : `${host} gets no certificate, since the cluster has no secret ${path}; unless an outside store has it: aether secret set ${path} @CHAIN-AND-KEY.pem`;
+      : `${host} gets no certificate, since the cluster has no secret ${path}; ` +
+          `unless an outside store has it: aether secret set ${path} @CHAIN-AND-KEY.pem`;
   });
 
 /** If another service of the same application has one of these routes. */
@@ -27,7 +31,7 @@ export function handoverHint(world: World, application: string, name: string, ro
     .find(({ id }) => id !== name && world.get(routings, id)?.row.routing.routes.some((route) => wanted.has(routeText(route))));
   return (
     holder &&
-    `to rename ${holder.id}: deploy ${name} with its port but without the route, then aether apps remove ${holder.id}, then deploy it with the route. ` +
-      `To move only the route, first deploy ${holder.id} without it`
+    `to rename ${holder.id}: deploy ${name} with its port but without the route, then aether apps remove ${holder.id}, ` +
+      `then deploy it with the route. To move only the route, first deploy ${holder.id} without it`
   );
 }

@@ -51,14 +51,15 @@ describe("role × route", () => {
       "operators: renew; rotation: certificate; access: logs; artifacts: list get copies; workloads: list get volumes; tenants: list get; " +
         "volumeBackups: list get jobs job; services: list get; secrets: list get; logins: logout; " +
         "entrances: list; routings: list; tls: list; " +
-        "applications: list get; deployments: list get traffic; log: history auction",
+        "applications: list get; scaling: get model; deployments: list get traffic; log: history auction",
     );
     expect(open("operator")).toBe(
       "operators: renew; rotation: certificate; access: logs exec; artifacts: list get remove copies upload append; " +
         "workloads: list get declare stop start restart recover remove volumes promoteVolume deleteVolume; tenants: list get; " +
         "volumeBackups: list get request jobs job cancel; services: list get; secrets: list get set remove; logins: logout; " +
         "entrances: list; routings: list; tls: list; " +
-        "applications: deploy list get scale revert remove; deployments: list get traffic promote pause resume rollback complete; " +
+        "applications: deploy list get scale revert remove; scaling: get model; " +
+        "deployments: list get traffic promote pause resume rollback complete; " +
         "log: history auction",
     );
   });
