@@ -3,10 +3,11 @@ import { expect, it } from "vitest";
 import { leaseMs, stopMs } from "@aether/core/agent-protocol/times";
 import { defaultSettings } from "@aether/core/entrance/settings";
 import { Entrance } from "./entrance.ts";
+import type { ProxyProcess } from "./ports.ts";
 import { routingOf } from "./testing/instance.ts";
 
 /** A proxy that runs already, and takes a table only when the test lets it. */
-function stage() {
+function stage(instead: Partial<ProxyProcess> = {}) {
   const [leases, applying] = [new Array<number>(), new Array<() => void>()];
   const entrance = new Entrance({
     node: "edge",
@@ -24,9 +25,10 @@ function stage() {
       start: async () => undefined,
       stop: async () => undefined,
       cut: async () => undefined,
+      ...instead,
     },
   });
-  const obey = async (revision: number, settled = true): Promise<void> => {
+  const obey = async (revision: number, settled = true, leaseUntil = leaseMs): Promise<void> => {
     const things = {
       "entrance/edge": { ...defaultSettings, closing: false, opened: 1 },
       "routing/shop": { ...routingOf([]), revision },
@@ -35,7 +37,7 @@ function stage() {
       view: { epoch: { generation: 1, index: revision }, things, refused: [] },
       carries: true,
       settled,
-      leaseUntil: leaseMs,
+      leaseUntil,
     });
     await turn();
   };
@@ -43,7 +45,8 @@ function stage() {
     applying.shift()?.();
     await turn();
   };
-  return { leases, applying, obey, finish, receipt: () => entrance.observe().states["routing/shop"] };
+  const stateOf = (thing: string) => () => entrance.observe().states[thing];
+  return { leases, applying, obey, finish, receipt: stateOf("routing/shop"), report: stateOf("entrance/edge") };
 }
 
 it("confirms a revision, and passes its lease on, only when the proxy has it", async () => {
@@ -63,4 +66,18 @@ it("leaves a running proxy its table while the view is not settled, and confirms
   const { leases, applying, obey, receipt } = stage();
   await obey(1, false);
   expect([leases.length, applying, receipt()]).toEqual([1, [], undefined]);
+});
+
+it("names the missing lease, not the last words of a proxy that its guard has ended", async () => {
+  let runs = true;
+  const { obey, report } = stage({
+    running: () => (runs ? "builtin" : null),
+    apply: () => {
+      runs = false;
+      return Promise.reject(new Error("read ECONNRESET"));
+    },
+  });
+  await obey(1, true, 0);
+  await obey(1, true, 0);
+  expect(report()).toMatchObject({ phase: "waiting", message: "it has no lease" });
 });

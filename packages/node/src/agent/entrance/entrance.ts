@@ -112,6 +112,8 @@ export class Entrance implements Work {
     if (proxy.running() === null) {
       if (this.#applied !== null && orders.leaseUntil > clock.now()) log.warn("proxy-ended", { next: "it is started again" });
       this.#applied = null;
+      // A proxy that its guard ends in the middle of a call has not failed.
+      if (orders.leaseUntil <= clock.now()) this.#failure = null;
       if (orders.leaseUntil <= clock.now() || clock.now() < (this.#failure?.retryAt ?? 0)) return [];
       await proxy.start(table, until);
       log.info("proxy-started", { proxy: proxy.running() ?? "", port: own.httpPort });
