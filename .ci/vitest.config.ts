@@ -6,6 +6,17 @@ import { memoryFolder } from "./scratch.ts";
 const scratch = process.env["AETHER_TEST_SCRATCH"] ?? memoryFolder() ?? tmpdir();
 if (scratch === tmpdir()) console.warn(`all temporary folders are in ${scratch}: tests may stall each other's syncs`);
 
+/** The slowest files whose subjects other tests reach too. With AETHER_TESTS=short, as in CI, they are left out. */
+const slowest = [
+  "backup/large-restore",
+  "cloud/lifecycle",
+  "daemon/failpoints",
+  "identity/years",
+  "upgrade/first-release-cloud",
+  "upgrade/on-hosts",
+];
+const leftOut = process.env["AETHER_TESTS"] === "short" ? slowest.map((name) => `**/${name}.process.test.ts`) : [];
+
 const shared = {
   setupFiles: [".ci/each-file.ts"],
   env: { AETHER_TEST_SCRATCH: scratch, AETHER_TEST_DISK: tmpdir(), AETHER_WATCHDOG: "off", AETHER_DNS_UPSTREAM: "none" },
@@ -42,6 +53,7 @@ export default defineConfig({
           ...shared,
           name: "process",
           include: ["packages/*/src/**/*.process.test.ts", ".ci/**/*.process.test.ts"],
+          exclude: [...leftOut, "**/node_modules/**"],
           globalSetup: [".ci/build-first.ts"],
           pool: "forks",
           maxWorkers: 3,

@@ -25,6 +25,10 @@ const stories: Record<Story, string> = {
   zfs: "ZFS datasets are limited, grow and come back",
 };
 
+/** Emulated, these take more than half of the time. */
+const slowest = ["oom", "killed", "unusedImages", "registry", "refusals", "vlans"];
+const leftOut = process.env["AETHER_TESTS"] === "short" ? slowest : [];
+
 describe.skipIf(guestObstacle() !== null || !hasRegistry())("in a Debian guest", { timeout: 660_000 }, () => {
   let folder: string;
   let registry: ImageRegistry | undefined;
@@ -49,5 +53,6 @@ describe.skipIf(guestObstacle() !== null || !hasRegistry())("in a Debian guest",
     rmSync(folder, { recursive: true });
   });
 
-  for (const [story, title] of Object.entries(stories)) it(title, () => guest!.run(`node stories.mjs ${story}`));
+  for (const [story, title] of Object.entries(stories))
+    it.skipIf(leftOut.includes(story))(title, () => guest!.run(`node stories.mjs ${story}`));
 });
