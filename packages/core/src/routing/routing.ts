@@ -17,7 +17,7 @@ export const routing = defineNoun({
   view: {
     to: { agentsIn: entrances.name },
     needs: () => RoutingSet.level,
-    render: (row): RoutingView => ({ ...row.routing, revision: row.revision }),
+    render: (row): RoutingView => ({ ...row.routing, revision: row.revision, created: row.created }),
     receipt: ReportRouting.type,
   },
 });

@@ -70,6 +70,8 @@ export type Routing = typeof Routing.Type;
 /** Under "routing/ID" in the view of each entrance. */
 export interface RoutingView extends Routing {
   readonly revision: number;
+  /** Tells it from a removed routing with the same name and revision, so that an entrance that was away reports again. */
+  readonly created?: number;
 }
 
 /** No new request follows an earlier revision. `draining`: instances that it does not list, and that still have connections. */
