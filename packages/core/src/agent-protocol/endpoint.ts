@@ -5,7 +5,7 @@ export const sessionPath = "/v1/agent";
 export const sessionAlpn = "aether-agent/1";
 
 /** The feature level that this build's agent reads, and the first one that had agents. */
-export const agentLevel = 5;
+export const agentLevel = 6;
 export const agentLevelFirst = 3;
 export const agentLevelOldest = Math.max(agentLevelFirst, agentLevel - 2);
 

@@ -25,7 +25,7 @@ describe("initialising a cluster", () => {
       name: "home",
       size: 3,
       provider: "local",
-      featureLevel: 5,
+      featureLevel: 6,
       nextMember: 4,
       state: "forming",
       artifacts: { root: `/artifacts/${clusterId}` },

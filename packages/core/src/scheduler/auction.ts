@@ -12,9 +12,9 @@ import type { Pool } from "../pool/events.ts";
 import { rulesOf } from "../pool/state.ts";
 import { tenants } from "../tenant/state.ts";
 import { needsIn } from "../secret/needs.ts";
-import { hasNameSettings, portKey } from "../workload-spec/needs.ts";
+import { levelOfTemplate } from "../workload-spec/level.ts";
+import { portKey } from "../workload-spec/needs.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
-import { hasLevel4Volumes } from "../workload-spec/volume-rules.ts";
 import type { Batch } from "./batch.ts";
 import { bidOf, type Bidder, type Field } from "./bidders.ts";
 import { presenceOf } from "./eligibility.ts";
@@ -202,7 +202,7 @@ export class WorkloadAuction {
         ...(isExclusive(this.#spec) && { exclusive: true }),
         ...(this.#spec.template.singleton && { singleton: true }),
         ...(this.#spec.template.stay === true && { stay: true }),
-        ...((hasLevel4Volumes(this.#spec.template) || hasNameSettings(this.#spec.template)) && { level: 4 }),
+        ...(levelOfTemplate(this.#spec.template) > 3 && { level: levelOfTemplate(this.#spec.template) }),
         ...(refusals > 0 && { refusals }),
         ...(dueAt !== null && { dueAt }),
         ...(tenant !== undefined && { tenant }),

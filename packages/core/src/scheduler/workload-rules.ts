@@ -16,6 +16,7 @@ import { noTenant, tenants } from "../tenant/state.ts";
 import { backupPolicyRefusal } from "../volume-job/policy-refusal.ts";
 import { volumes } from "../volume/state.ts";
 import { artifactsOf } from "../workload-spec/artifacts.ts";
+import { level6Keys } from "../workload-spec/level6.ts";
 import { hasNameSettings } from "../workload-spec/needs.ts";
 import { specFaults } from "../workload-spec/rules.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
@@ -141,17 +142,22 @@ function refusalOf(world: World, actor: Identity, id: string, spec: WorkloadSpec
   if (unfit !== null) return unfit;
   if (row === undefined && world.count(workloads) >= workloadsMax)
     return reject("too_large", `a cluster has at most ${workloadsMax} workloads`, "purge some first");
-  if (hasNameSettings(spec.template) && (theCluster(world)?.row.featureLevel ?? 1) < 4)
-    return reject(
-      "feature_level",
-      "uses and dns need feature level 4, and this cluster is below it",
-      "see: aether cluster upgrade --help",
-    );
+  const tooNew = levelRefusal(world, spec);
+  if (tooNew !== null) return tooNew;
   if (spec.tenant !== undefined && world.get(tenants, spec.tenant) === undefined) return noTenant(spec.tenant);
   const missing = artifactsOf(spec.template).find(({ digest }) => tagsFor(actor, world.get(artifacts, digest)?.row).length === 0);
   if (missing !== undefined && !beforeUpload)
     return reject("not_found", `there is no artifact ${missing.digest}`, "aether artifact upload FILE adds one");
   return volumesRefusal(world, id, spec);
+}
+
+function levelRefusal(world: World, spec: WorkloadSpec): Rejection | null {
+  const level = theCluster(world)?.row.featureLevel ?? 1;
+  const refuse = (needs: string): Rejection =>
+    reject("feature_level", `${needs}, and this cluster is below it`, "see: aether cluster upgrade --help");
+  const keys = level < 6 ? level6Keys(spec) : [];
+  if (keys.length > 0) return refuse(`${keys.join(" and ")} ${keys.length === 1 ? "needs" : "need"} feature level 6`);
+  return level < 4 && hasNameSettings(spec.template) ? refuse("uses and dns need feature level 4") : null;
 }
 
 function withWorkload<C extends Command>(

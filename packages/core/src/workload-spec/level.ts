@@ -1,7 +1,16 @@
+import { level6Keys, needsLevel6Agent } from "./level6.ts";
 import { hasNameSettings } from "./needs.ts";
-import type { WorkloadSpec } from "./spec.ts";
+import type { Template, WorkloadSpec } from "./spec.ts";
 import { hasLevel4Volumes } from "./volume-rules.ts";
 
+/** The feature level at which an agent knows all its keys. */
+export function levelOfTemplate(template: Template): number {
+  if (needsLevel6Agent(template)) return 6;
+  return hasNameSettings(template) || hasLevel4Volumes(template) ? 4 : 3;
+}
+
 /** The feature level at which every member knows all its keys. */
-export const levelOfSpec = ({ backup, onSecretChange, service, template }: WorkloadSpec): number =>
-  (backup ?? onSecretChange ?? service) !== undefined || hasNameSettings(template) || hasLevel4Volumes(template) ? 4 : 3;
+export function levelOfSpec(spec: WorkloadSpec): number {
+  if (level6Keys(spec).length > 0) return 6;
+  return (spec.backup ?? spec.onSecretChange ?? spec.service) === undefined ? levelOfTemplate(spec.template) : 4;
+}

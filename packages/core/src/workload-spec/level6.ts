@@ -1,0 +1,21 @@
+/**
+ * What feature level 6 added to a spec. Older members and agents would drop such a key without a word, so a cluster below that level
+ * refuses the spec, and only agents of that level bid for the template. Each entry is the key as people write it, and whether it is used.
+ */
+import type { Template, WorkloadSpec } from "./spec.ts";
+
+type Keys<T> = Readonly<Record<string, (value: T) => boolean>>;
+
+const templateKeys: Keys<Template> = {};
+
+/** Those that only members read. */
+const specKeys: Keys<WorkloadSpec> = {};
+
+const used = <T>(keys: Keys<T>, value: T): readonly string[] => Object.keys(keys).filter((key) => keys[key]?.(value));
+
+export const needsLevel6Agent = (template: Template): boolean => used(templateKeys, template).length > 0;
+
+export const level6Keys = (spec: WorkloadSpec): readonly string[] => [
+  ...used(templateKeys, spec.template),
+  ...used(specKeys, spec),
+];
