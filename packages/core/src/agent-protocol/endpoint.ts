@@ -7,7 +7,8 @@ export const sessionAlpn = "aether-agent/1";
 /** The feature level that this build's agent reads, and the first one that had agents. */
 export const agentLevel = 6;
 export const agentLevelFirst = 3;
-export const agentLevelOldest = Math.max(agentLevelFirst, agentLevel - 2);
+/** Agents may be two releases behind. Nothing yet needs more than the first ones can do, so those are served too. */
+export const agentLevelOldest = agentLevelFirst;
 
 export const agentPortOffset = 1_000;
 
