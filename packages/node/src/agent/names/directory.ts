@@ -8,6 +8,9 @@ export type Changes = Omit<Frame<"broadcast">, "t">;
 
 const prefix = "endpoint/";
 
+/** A release answers to its workload's name, `web-r3`, and while it leads also to its service's, `web`. */
+const namesOf = (id: string, { alias }: EndpointRow): readonly string[] => [id.slice(0, id.indexOf(".")), alias ?? []].flat();
+
 export class Directory {
   readonly #reportOf: (id: string) => PlacementReport | undefined;
   /** Each by slot. */
@@ -24,22 +27,25 @@ export class Directory {
   /** It costs as much as the services that change have instances. */
   take({ whole, things, removed }: Changes): void {
     if (whole) for (const known of [this.things, this.#services]) known.clear();
-    const changed = [...removed, ...Object.keys(things)].filter((thing) => thing.startsWith(prefix));
-    for (const [service, own] of Map.groupBy(changed, (thing) => thing.slice(prefix.length, thing.indexOf(".")))) {
-      const instances = new Map(this.#services.get(service)?.map((one) => [one.id, one]));
-      for (const thing of own) {
-        const [id, row] = [thing.slice(prefix.length), things[thing] as EndpointRow | undefined];
-        if (row === undefined) {
-          instances.delete(id);
-          this.things.delete(thing);
-        } else {
-          instances.set(id, endpointOf(id, row));
-          this.things.set(thing, row);
-        }
+    const changed = new Map<string, Map<string, Endpoint>>();
+    const instancesOf = (name: string): Map<string, Endpoint> => {
+      if (!changed.has(name)) changed.set(name, new Map(this.#services.get(name)?.map((one) => [one.id, one])));
+      return changed.get(name)!;
+    };
+    for (const thing of [...removed, ...Object.keys(things)].filter((one) => one.startsWith(prefix))) {
+      const id = thing.slice(prefix.length);
+      const [before, row] = [this.things.get(thing), things[thing]] as (EndpointRow | undefined)[];
+      if (before !== undefined) for (const name of namesOf(id, before)) instancesOf(name).delete(id);
+      if (row === undefined) this.things.delete(thing);
+      else {
+        const endpoint = endpointOf(id, row);
+        for (const name of namesOf(id, row)) instancesOf(name).set(id, endpoint);
+        this.things.set(thing, row);
       }
-      if (instances.size === 0) this.#services.delete(service);
-      else this.#services.set(service, [...instances.values()].toSorted(bySlot));
     }
+    for (const [name, instances] of changed)
+      if (instances.size === 0) this.#services.delete(name);
+      else this.#services.set(name, [...instances.values()].toSorted(bySlot));
     this.forget();
   }
 

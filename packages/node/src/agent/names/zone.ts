@@ -85,7 +85,8 @@ export class Zone {
     if (name === serviceName(first)) return { own: instances };
     if (name === `${first}.instance`)
       return { below: (this.#slots ??= Map.groupBy(this.#all(), ({ slot }) => slot.toLowerCase())).get(first) ?? [] };
-    if (rest.at(-1) === "instance") return { own: instances.filter((one) => instanceName(one) === name) };
+    if (rest.at(-1) === "instance")
+      return { own: instances.filter(({ slot }) => instanceName({ service: first, slot }) === name) };
     if (rest.at(-1) !== "pool") return {};
     const pools = (this.#pools ??= Map.groupBy(this.#all(), poolName));
     return {
@@ -96,7 +97,7 @@ export class Zone {
   }
 
   #all(): readonly Endpoint[] {
-    return (this.#endpoints ??= [...this.#services.values()].flat());
+    return (this.#endpoints ??= [...new Set([...this.#services.values()].flat())]);
   }
 }
 
