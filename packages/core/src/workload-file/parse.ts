@@ -2,7 +2,9 @@
 import type { ConfigError } from "../config/cluster-file.ts";
 import { KeyTooLarge, scanPositions, type Path } from "../config/positions.ts";
 import { parseTomlText } from "../config/toml-text.ts";
+import { resolves } from "../workload-spec/references.ts";
 import { specFaults } from "../workload-spec/rules.ts";
+import { misspelling } from "./misspelt-reference.ts";
 import { Reader, type Surroundings } from "./reader.ts";
 import type { WorkloadFile } from "./schema.ts";
 import { kindOf, machineKeyIn, toSpec, type Pinned } from "./to-spec.ts";
@@ -50,12 +52,27 @@ export function parseWorkloadFile(text: string, around: Surroundings, defaultNam
 
 /** The same of a parsed table, which may be a part of a larger file. The workload counts only if there are no faults. */
 export function readWorkloadTree(tree: Record<string, unknown>, around: Surroundings, defaultName: string) {
-  const reader = new Reader(around);
-  const file = reader.read(tree);
+  const { reader, file } = readWithReferences(tree, around);
   const workload: ParsedWorkload = { name: file.name ?? defaultName, file, sources: sourcesOf(file, around) };
   checkFile(workload, around, reader);
   checkSpec(workload, reader);
   return { workload, faults: reader.faults };
+}
+
+/** What is a reference depends on the file's ports, volumes and `uses`. A file without any gives the spec that it always gave. */
+function readWithReferences(tree: Record<string, unknown>, around: Surroundings) {
+  const plain = new Reader(around);
+  const plainFile = plain.read(tree);
+  if (plain.candidates.length === 0) return { reader: plain, file: plainFile };
+  const { template } = toSpec(plainFile, {});
+  const references = new Set(plain.candidates.flatMap(({ inner }) => (resolves(template, inner) ? inner : [])));
+  const reader = references.size === 0 ? plain : new Reader(around, references);
+  const file = reader === plain ? plainFile : reader.read(tree);
+  for (const { path, inner } of plain.candidates) {
+    const fault = references.has(inner) ? undefined : misspelling(template, inner, references.size > 0);
+    if (fault !== undefined) reader.fault(path, fault.message, fault.hint);
+  }
+  return { reader, file };
 }
 
 function sourcesOf(file: WorkloadFile, { isFile }: Surroundings): readonly Source[] {
@@ -87,13 +104,17 @@ function checkFile({ name, file, sources }: ParsedWorkload, around: Surroundings
     if (from === "file" && !around.isFile(text))
       reader.fault([key], `there is no file ${text}`, "write its path relative to the workload file");
   }
-  for (const [key, words = []] of Object.entries({ command: file.command, "health.command": file.health?.command })) {
+  for (const [key, words = []] of Object.entries({
+    command: file.command,
+    "init.command": file.init?.command,
+    "health.command": file.health?.command,
+  })) {
     const word = words.find((each, at) => needsShell.test(each) && !/^-\w*[ce]$/.test(words[at - 1] ?? ""));
     if (word !== undefined)
       reader.fault(
         key.split("."),
         `no shell expands ${word} in a list`,
-        'write the command as one text, such as "exec server --port $PORT"',
+        'write ${ports:NAME}, or the command as one text, such as "exec server --port $PORT"',
       );
   }
 }

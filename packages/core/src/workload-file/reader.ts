@@ -5,6 +5,7 @@ import type { Path } from "../config/positions.ts";
 import type { ReferenceSources } from "../config/references.ts";
 import { nearest } from "../kernel/nearest.ts";
 import type { SpecFault } from "../workload-spec/rules.ts";
+import { EnvFiles } from "./env-file.ts";
 import { interpolate } from "./interpolate.ts";
 import {
   headerOf,
@@ -47,14 +48,24 @@ export class Reader {
   readonly faults: SpecFault[] = [];
   /** Keys that are wrong or misspelt. What follows from their absence is not worth telling. */
   readonly #broken = new Set<string>();
+  /** What has the form of a reference to the instance. */
+  readonly candidates: { readonly path: Path; readonly inner: string }[] = [];
   readonly #around: Surroundings;
+  readonly #references: ReadonlySet<string> | undefined;
 
-  constructor(around: Surroundings) {
+  /** `references`: the candidates that an earlier reading has found to be references. */
+  constructor(around: Surroundings, references?: ReadonlySet<string>) {
     this.#around = around;
+    this.#references = references;
   }
 
   read(tree: Table): WorkloadFile {
-    return this.#table(tree, topKeys, []);
+    const file: WorkloadFile = this.#table(tree, topKeys, []);
+    return {
+      ...file,
+      ...(file.env_file && { environment: { ...this.#envFiles(file.env_file, file.environment), ...file.environment } }),
+      ...(this.#references && { references: true }),
+    };
   }
 
   /** A table of another kind of file. The caller has dealt with keys that are not known. */
@@ -125,9 +136,24 @@ export class Reader {
     if (isTable(written))
       return Object.fromEntries(Object.entries(written).map(([name, item]) => [name, this.#filled(item, key, [...path, name])]));
     if (typeof written !== "string") return written;
-    const { text, faults } = interpolate(written, this.#around.env, key.secret === true);
+    const references = key.refers && this.#references;
+    const { text, faults, candidates } = interpolate(written, this.#around.env, key.secret === true, references);
+    if (key.refers) for (const inner of candidates) this.candidates.push({ path, inner });
     for (const { message, expected } of faults) this.fault(path, message, `expected: ${expected}`);
     return text;
+  }
+
+  #envFiles(sources: readonly string[], overridden: WorkloadFile["environment"] = {}): WorkloadFile["environment"] {
+    const [files, path] = [new EnvFiles(this.#around.env), ["env_file"]];
+    for (const source of sources) {
+      const text = this.#around.readText(source);
+      if (typeof text !== "string")
+        return this.fault(path, `cannot read ${source}: ${text.cause}`, "name a small text file, relative to the workload file");
+      const fault = files.read(text);
+      if (fault !== undefined) return this.fault(path, `${source}, line ${fault.line}: ${fault.message}`, fault.hint);
+    }
+    const variables = Object.entries(files.variables).filter(([name]) => !Object.hasOwn(overridden, name));
+    return this.#value(Object.fromEntries(variables), topKeys.environment, path) as WorkloadFile["environment"];
   }
 
   #included(source: string, key: Key, path: Path): unknown {

@@ -41,7 +41,7 @@ export const key = <A>(value: is.Value<A>, example: string, otherwise: string | 
   otherwise,
   doc,
 });
-const withSecrets = <A>(plain: Key<A>): Key<A> => ({ ...plain, secret: true });
+const withSecrets = <A>(plain: Key<A>): Key<A> => ({ ...plain, secret: true, refers: true });
 const choice = <const L extends readonly string[]>(...words: L) => is.oneOf(Schema.Literals(words));
 
 export const runKeys = {
@@ -78,6 +78,7 @@ export const runKeys = {
   ),
   dns: key(is.truth, "false", "`true`", "Whether it gets [the cluster's resolver](names.md) in place of the node's."),
   environment: withSecrets(key(is.variables, '{ LOG_LEVEL = "info" }', "none", "Environment variables.")),
+  env_file: key(is.locations, '".env"', "none", "[Files of variables](#env-files) on your computer. `environment` wins."),
   on_secret_change: key(
     is.oneOf(SecretReaction),
     '"SIGHUP"',
@@ -196,6 +197,18 @@ export const sections = {
       ),
     },
   },
+  init: {
+    doc: "A step [before the command](#a-step-before-the-command), with the same user, folder and variables.",
+    keys: {
+      command: key(is.command, '["initdb", "-D", "data"]', null, "If it fails, the start has failed."),
+      creates: key(
+        is.referring(is.path),
+        '"data/PG_VERSION"',
+        "it runs at each start",
+        "It runs only while this path does not exist.",
+      ),
+    },
+  },
   backup: backupSection,
   mounts: {
     doc: "Folders of the node, shown in a container or a QEMU machine. Only nodes that have the folder bid.",
@@ -274,4 +287,7 @@ type DecodedSection<S extends Section> = S extends { entriesMax: number } ? read
 /** The keys that were written and are valid, in bytes, milliseconds and thousandths of a core. */
 export type WorkloadFile = Decoded<typeof topKeys> & {
   readonly [N in keyof typeof sections]?: DecodedSection<(typeof sections)[N]>;
+} & {
+  /** No key: it refers to the instance. */
+  readonly references?: true;
 };

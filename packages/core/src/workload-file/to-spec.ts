@@ -77,6 +77,8 @@ function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Templat
   return {
     kind,
     command: file.command ?? [],
+    ...(file.init && { init: { command: [], ...file.init } }),
+    ...given({ references: file.references }),
     ...given({ artifact: pinned.artifact, image: pinned.image }),
     resources: {
       cpuMillis: file.cpu ?? usual.cpuMillis,

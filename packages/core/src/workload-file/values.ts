@@ -10,6 +10,8 @@ import { Name, User } from "../workload-spec/spec.ts";
 export interface Value<A> {
   readonly schema: Schema.Codec<A, unknown>;
   readonly rule: string;
+  /** It may refer to the instance, as by `${ports:…}`. */
+  readonly refers?: true;
 }
 
 export const value = <A>(schema: Schema.Codec<A, unknown>, rule: string): Value<A> => ({ schema, rule });
@@ -67,9 +69,18 @@ export const mode = value(
 );
 
 const Words = listOf(text(16_384), 256);
-export const command = value(
-  Schema.Union([Words, converted(matching(/\S/, "a command"), Words, (script) => ["/bin/sh", "-c", script])]),
-  "a list of at most 256 texts, or one text, each of at most 16384 characters",
+export const referring = <A>(plain: Value<A>): Value<A> => ({ ...plain, refers: true });
+
+export const command = referring(
+  value(
+    Schema.Union([Words, converted(matching(/\S/, "a command"), Words, (script) => ["/bin/sh", "-c", script])]),
+    "a list of at most 256 texts, or one text, each of at most 16384 characters",
+  ),
+);
+
+export const locations = value(
+  Schema.Union([listOf(location.schema, 16), converted(location.schema, listOf(Schema.String, 1), (one) => [one])]),
+  "a path, or a list of at most 16",
 );
 
 export const variables = value(

@@ -6,7 +6,10 @@ import type { Template, WorkloadSpec } from "./spec.ts";
 
 type Keys<T> = Readonly<Record<string, (value: T) => boolean>>;
 
-const templateKeys: Keys<Template> = {};
+const templateKeys: Keys<Template> = {
+  "[init]": ({ init }) => init !== undefined,
+  "${ports:…}, ${volumes:…}, ${instance:…} or ${services:…}": ({ references }) => references !== undefined,
+};
 
 /** Those that only members read. */
 const specKeys: Keys<WorkloadSpec> = {};

@@ -33,8 +33,10 @@ export const dynamicPorts = [20_000, 32_000] as const;
 export const portKey = (port: number, protocol: string): string => `${port}/${protocol === "udp" ? "udp" : "tcp"}`;
 
 /** A relative path names a file that the workload brings. */
-function programsOf({ kind, command: [program], artifact }: Template): readonly string[] {
+function programsOf({ kind, command, init, artifact }: Template): readonly string[] {
   if (kind !== "process") return [];
+  // Init may install the command's program.
+  const [program] = init?.command ?? command;
   if (program === undefined) return /\.jar$/i.test(artifact?.name ?? "") ? ["java"] : [];
   return program.startsWith("/") || !program.includes("/") ? [program] : [];
 }

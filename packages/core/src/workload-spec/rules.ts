@@ -25,7 +25,7 @@ export const jsonBytes = (value: unknown): number => Buffer.byteLength(JSON.stri
 export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
   if (jsonBytes(spec) > specBytesMax)
     return [fault([], `the spec has more than ${specBytesMax / 1024} KiB`, "move large files into an artifact")];
-  const rules = [kindFaults, machineFaults, portFaults, pathFaults, textFaults, healthFaults, timeFaults, needFaults];
+  const rules = [kindFaults, initFaults, machineFaults, portFaults, pathFaults, textFaults, healthFaults, timeFaults, needFaults];
   const ofTemplate = rules.flatMap((rule) => [...rule(spec.template)]);
   return [
     ...typeFaults(spec),
@@ -76,6 +76,16 @@ function* kindFaults({ kind, command, user, artifact, image, mounts, vm }: Templ
     if (file !== undefined && "name" in file && !isPlainPart(file.name))
       yield fault(key === "artifact" || key === "image" ? [key] : ["vm", key], `the ${key}'s name is no file name`, "rename it");
   }
+}
+
+function* initFaults({ kind, command, init }: Template): Faults {
+  if (init === undefined) return;
+  if (init.command.length === 0 || init.command[0] === "")
+    yield fault(["init", "command"], "init needs a command", "name a program");
+  if (init.creates === "") yield fault(["init", "creates"], "the path is empty", "name a file that init makes, or leave it out");
+  if (kind !== "process" && command.length === 0)
+    yield fault(["init"], `a ${kind} with init needs a command`, "write what the image would run as command");
+  yield* zeroFaults(["init"], [...init.command, init.creates].join(""));
 }
 
 function* machineFaults({ vm, mounts, ports }: Template): Faults {

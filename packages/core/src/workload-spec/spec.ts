@@ -92,6 +92,10 @@ export const Template = Schema.Struct({
   kind: Kind,
   /** Empty: the image's own, or the artifact itself. */
   command: Words,
+  /** Runs before the command at each start, unless the path `creates` exists. Feature level 6. */
+  init: optional(Schema.Struct({ command: Words, creates: optional(Path) })),
+  /** Its commands, and the texts that may hold secrets, refer to the instance: see references.ts. Feature level 6. */
+  references: optional(Schema.Literal(true)),
   /** Absent: the node's default for a process, and the image's for a container. */
   user: optional(User),
   /** A process finds it in its working folder. */

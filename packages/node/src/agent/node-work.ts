@@ -25,6 +25,7 @@ import { TaskSecrets } from "./resources/task-secrets.ts";
 import { TaskStore } from "./resources/task-store.ts";
 import { lostPromotions } from "./runtime/disks/promotion-note.ts";
 import { Runtimes } from "./runtime/list.ts";
+import { fillCommand } from "./runtime/references.ts";
 import type { ExecRequest, Execution } from "./runtime/runtime.ts";
 import { logName } from "./runtime/shim.ts";
 import type { StreamEnd } from "./streams/stream-end.ts";
@@ -141,7 +142,8 @@ export class NodeWork implements Work {
       resources: this.#resources,
       secrets: this.#resources,
       runtimeOf: runtimes.of,
-      checkHealth: (task, signal) => checkHealth(task, (command) => this.exec(task.id, { command }), signal),
+      checkHealth: (task, signal) =>
+        checkHealth(task, (command) => this.exec(task.id, { command: fillCommand(task, command) }), signal),
       onChange: () => {
         this.#jobs.tasksChanged();
         this.names.directory.forget();

@@ -7,6 +7,7 @@ import { artifactsOf } from "@aether/core/workload-spec/artifacts";
 import type { NodeNames } from "../names/node-names.ts";
 import { accountOf } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
+import { fillText } from "../runtime/references.ts";
 import type { Inputs, Task } from "../runtime/runtime.ts";
 import type { SecretOutage } from "../work/ports.ts";
 import { PortClaims } from "./addresses.ts";
@@ -68,7 +69,7 @@ export class Resources {
     for (const [at, { path, content, mode }] of task.template.files.entries()) {
       const source = this.#sourceOf(task, at, content);
       await rm(source, { force: true });
-      await writeFile(source, fileWithSecrets(content, task.tenant, secrets.read), { mode: 0o600 });
+      await writeFile(source, fileWithSecrets(fillText(task, content), task.tenant, secrets.read), { mode: 0o600 });
       // All users can pass through the run folder of such a task.
       await chmod(source, task.account ? mode & 0o700 : mode);
       files.push({ path, source, mode });
@@ -77,7 +78,7 @@ export class Resources {
     const inputs = {
       environment: this.#newEnvironment(task, secrets.read),
       files,
-      userData: userData && withSecrets(userData, task.tenant, secrets.read),
+      userData: userData && withSecrets(fillText(task, userData), task.tenant, secrets.read),
     };
     await secrets.seal();
     return inputs;
@@ -92,7 +93,10 @@ export class Resources {
     const stale: (readonly [source: string, bytes: Buffer])[] = [];
     for (const [at, { content }] of task.template.files.entries()) {
       if (!content.includes("${secrets:")) continue;
-      const [source, bytes] = [this.#sourceOf(task, at, content), fileWithSecrets(content, task.tenant, secrets.read)];
+      const [source, bytes] = [
+        this.#sourceOf(task, at, content),
+        fileWithSecrets(fillText(task, content), task.tenant, secrets.read),
+      ];
       if ((await readFile(source).catch(() => null))?.equals(bytes) !== true) stale.push([source, bytes]);
     }
     const rewrite = async (): Promise<void> => {
@@ -127,7 +131,7 @@ export class Resources {
   /** The template's variables win. */
   #newEnvironment(task: Task, read: SecretOf): Inputs["environment"] {
     const filled = Object.entries(task.template.environment).map(
-      ([name, text]) => [name, withSecrets(text, task.tenant, read)] as const,
+      ([name, text]) => [name, withSecrets(fillText(task, text), task.tenant, read)] as const,
     );
     const environment = { ...ownVariables(task, this.#s.node), ...Object.fromEntries(filled) };
     this.#environments.set(task.id, environment);

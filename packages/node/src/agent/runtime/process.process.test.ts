@@ -47,6 +47,21 @@ it("a working folder that is deeper than the longest path is removed", async () 
   expect(existsSync(join(task.folder, "work"))).toBe(false);
 });
 
+it("init runs before the command until it has made its file", async () => {
+  const init = { command: ["sh", "-c", 'echo "$0"; touch "it\'s made"', "init $x"], creates: "${instance:folder}/it's made" };
+  task = taskOf({ ...script("echo command"), init, references: true });
+  await run();
+  expect(await run()).toBe("init $x\ncommand\ncommand\n");
+});
+
+it.each([
+  ["echo full; exit 3", "full\naether: init has failed with exit code 3\n", 3],
+  ["true", 'aether: init has not made x; correct "creates"\n', 1],
+])("the init %j fails the start", async (line, log, code) => {
+  task = taskOf({ ...script("echo command"), init: { command: ["sh", "-c", line], creates: "x" } });
+  expect([await run(), await runtime().observe(task)]).toMatchObject([log, { exit: { code } }]);
+});
+
 const canSwitch = process.getuid?.() === 0 && spawnSync("unshare", ["--mount", "true"]).status === 0;
 
 describe.skipIf(!canSwitch)(`as another user${canSwitch ? "" : " (skipped: it needs root and mount namespaces)"}`, () => {

@@ -3,6 +3,7 @@ import { access, chmod, chown, constants, copyFile, mkdir, open, stat, symlink }
 import { dirname, resolve } from "node:path";
 import { needsLease } from "@aether/core/workload-spec/lease";
 import { asAccount, handOver, homeOf, lackOfUser, volumePathOf } from "./account.ts";
+import { startCommand } from "./init.ts";
 import { execute } from "./execution.ts";
 import type { Launcher } from "./launcher.ts";
 import { livesFunction, sendSignal } from "./processes.ts";
@@ -53,7 +54,7 @@ export class ProcessRuntime implements Runtime {
         return symlink(source, draft);
       });
     }
-    const program = programOf(task, inputs, commandOf(task));
+    const program = programOf(task, inputs, startCommand(task, commandOf(task)));
     // Another user's volumes are not at their paths in the agent's mount namespace.
     const isVisible = account === undefined || template.volumes.length === 0;
     const lack = isVisible ? await lackOfProgram(program.command[0] ?? "", program.environment["PATH"], program.cwd) : null;

@@ -22,6 +22,13 @@ export interface Task extends Assignment {
   readonly resolver?: TaskResolver;
   /** Of the services that it uses, at its latest start. */
   readonly serviceVariables?: Readonly<Record<string, string>>;
+  /** Their lasting addresses. The first port is the service's own. */
+  readonly serviceAddresses?: Readonly<Record<string, ServiceAddress>>;
+}
+
+export interface ServiceAddress {
+  readonly host: string;
+  readonly ports: readonly { readonly name: string; readonly port: number }[];
 }
 
 export interface TaskResolver {

@@ -4,6 +4,7 @@ import { appendFile } from "node:fs/promises";
 import { finished } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { spanText } from "@aether/core/text/span-text";
+import { fillCommand } from "../runtime/references.ts";
 import { reasonOf } from "../work/record.ts";
 import type { Job } from "./job.ts";
 
@@ -33,9 +34,11 @@ export async function runAfterHook(job: Job): Promise<void> {
 async function runHook(job: Job, name: string, command: readonly string[], signal?: AbortSignal): Promise<void> {
   const [task, { hookTimeoutMs }] = [job.writer(), job.order.policy];
   job.say({ step: `running the ${name} hook` });
-  const execution = await job.exec(task?.id ?? "", { command }).catch((error: unknown) => {
-    throw new Error(`the ${name} hook cannot run: ${reasonOf(error)}`);
-  });
+  const execution = await job
+    .exec(task?.id ?? "", { command: task ? fillCommand(task, command) : command })
+    .catch((error: unknown) => {
+      throw new Error(`the ${name} hook cannot run: ${reasonOf(error)}`);
+    });
   let printed = "";
   const outputs = [execution.stdout, execution.stderr];
   execution.stdin.end();

@@ -5,6 +5,7 @@ import { isIPv6 } from "node:net";
 import { isReader } from "@aether/core/workload-spec/storage";
 import { join } from "node:path";
 import type { Limits } from "../cgroups.ts";
+import { startCommand } from "../init.ts";
 import { runPath } from "../launcher.ts";
 import type { Inputs, Task } from "../runtime.ts";
 import { runTool } from "../tool.ts";
@@ -35,7 +36,8 @@ export function limitOptions(limits: Limits | null): readonly string[] {
 }
 
 export function taskOptions(task: Task, { files }: Inputs): readonly string[] {
-  const { command, user, ports, volumes, mounts } = task.template;
+  const { user, ports, volumes, mounts } = task.template;
+  const command = startCommand(task);
   const host = isIPv6(task.host) ? `[${task.host}]` : task.host;
   return [
     "--pull=never",

@@ -2,6 +2,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join, posix } from "node:path";
 import { quoted } from "@aether/core/text/shell-quote";
+import { startCommand } from "../init.ts";
 import type { Inputs, Task } from "../runtime.ts";
 import { dataDisks, fileSystemId } from "./disks.ts";
 import { exitLine } from "./exit.ts";
@@ -69,7 +70,7 @@ cd /run/aether
 umask 022
 ${[...(await mountCommands(task)), ...(await Promise.all(files)), ...atBoot].join("\n")}
 ${write("environment", exportsOf(inputs.environment))}
-${write("start", startScript(task.template.command, powerOff))}
+${write("start", startScript(startCommand(task), powerOff))}
 ${write("stop", stopScript(task.template.stop.signal))}
 if [ -d /run/systemd/system ]; then
   printf %s ${quoted(unit)} >/run/systemd/system/aether-workload.service

@@ -1,0 +1,52 @@
+/** The values of `${ports:…}`, `${volumes:…}`, `${instance:…}` and `${services:…}`, as the instance sees them. */
+import { isIPv6 } from "node:net";
+import { variable } from "@aether/core/service/variables";
+import { fillInCommand, fillInText, parseReference, resolves, type Reference } from "@aether/core/workload-spec/references";
+import { homeOf, volumePathOf } from "./account.ts";
+import type { Task } from "./runtime.ts";
+
+/** For each command that the spec has, and for none that an operator types. */
+export const fillCommand = (task: Task, command: readonly string[]): readonly string[] =>
+  task.template.references ? command.map((word) => fillInCommand(word, (inner, rest) => valueOf(task, inner, rest))) : command;
+
+/** Its secrets and escapes stay. */
+export const fillText = (task: Task, text: string): string =>
+  task.template.references ? fillInText(text, (inner, rest) => valueOf(task, inner, rest)) : text;
+
+function valueOf(task: Task, inner: string, rest: string): string {
+  const { template } = task;
+  const reference = resolves(template, inner) ? parseReference(inner) : null;
+  if (reference === null) throw new Error(`\${${inner}} names nothing that the workload has`);
+  const isProcess = template.kind === "process";
+  const named = ({ name }: { readonly name: string }): boolean => name === reference.name;
+  switch (reference.kind) {
+    case "ports":
+      return String(template.ports.find(named)?.to ?? task.ports[reference.name]);
+    case "volumes":
+      return isProcess ? volumePathOf(task, reference.name) : (template.volumes.find(named)?.path ?? "");
+    case "instance":
+      // A container or machine cannot listen on the node's address.
+      return reference.name === "folder" ? homeOf(task) : isProcess ? hostBefore(task.host, rest) : "0.0.0.0";
+    case "services":
+      return serviceValue(task, reference, rest);
+  }
+}
+
+/** An IPv6 address needs brackets before a port. */
+const hostBefore = (host: string, rest: string): string => (isIPv6(host) && /^:[\d$]/.test(rest) ? `[${host}]` : host);
+
+function serviceValue(task: Task, { name, part, port: portName }: Reference & { kind: "services" }, rest: string): string {
+  const prefix = `AETHER_SERVICE_${variable(name)}`;
+  const address = task.serviceAddresses?.[name];
+  const host = address?.host ?? task.serviceVariables?.[`${prefix}_HOST`];
+  if (host === undefined) throw new Error(`the service ${name} has no address; see: aether service list`);
+  if (part === "host") return hostBefore(host, rest);
+  const port =
+    address?.ports.find((each) => portName === undefined || each.name === portName)?.port ??
+    task.serviceVariables?.[`${prefix}_PORT${portName === undefined ? "" : `_${variable(portName)}`}`];
+  if (port === undefined)
+    throw new Error(
+      `the service ${name} has no port${portName === undefined ? "" : ` ${portName}`}; see: aether service show ${name}`,
+    );
+  return part === "port" ? String(port) : `${hostBefore(host, `:${port}`)}:${port}`;
+}
