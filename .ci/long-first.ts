@@ -3,7 +3,9 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 
 /** Vitest goes by their size where it knows no times, as on a fresh checkout; these are short to read and long to run. */
 const long = [
+  "journey/journey.process",
   "runtime/guest.process",
+  "journey/tutorial.process",
   "src/database.process",
   "upgrade/upgrade.process",
   "testing/trial.process",
@@ -26,6 +28,7 @@ const long = [
   "previous-release.process",
   "second-release.process",
   "third-release.process",
+  "fourth-release.process",
   "pages.process",
   "recover.process",
   "cluster/cluster.process",

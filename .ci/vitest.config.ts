@@ -19,6 +19,7 @@ const slowest = [
   "src/database",
   "testing/trial",
   "upgrade/first-release-cloud",
+  "upgrade/fourth-release",
   "upgrade/on-hosts",
   "upgrade/second-release",
   "upgrade/third-release",

@@ -1,11 +1,11 @@
-/** A cluster of the previous release, with its agent and a running workload, reaches the present version. */
+/** A cluster of 0.4.0, with its agent and a running workload, reaches the present version. */
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { featureLevel } from "@aether/core/cluster/feature-level";
 import { exit } from "../shell/failure.ts";
 import { earlierCluster } from "../testing/earlier-cluster.ts";
-import { previousFixture as previous } from "../testing/release-fixtures.ts";
+import { fourthFixture as previous } from "../testing/release-fixtures.ts";
 import { makeTestBundle } from "../testing/releases.ts";
 import { version } from "../version.ts";
 
