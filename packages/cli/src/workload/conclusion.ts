@@ -50,6 +50,11 @@ async function brokenFailure(connection: Connection, instance: InstanceShown): P
   const cause = causeText(instance);
   const again = `it is tried again until you run a corrected file, or: aether workload stop ${workload}`;
   if (state === "refused") return new Failure(exit.failed, `${node} could not start ${name}: ${cause}`, again);
+  if (state === "running") {
+    const lines = [`${name} runs on ${node}, but is not ready: ${cause}`, ...(await logTail(connection, instance))];
+    const hint = "it runs on, and is ready once the check passes; for a slow start, raise grace in [readiness]";
+    return new Failure(exit.notReady, lines.join("\n"), hint);
+  }
   const head = `${name} ${state === "failed" ? "has failed" : "keeps ending"} on ${node}: ${cause}`;
   const hints = [
     instance.exit?.oom === true ? "give it more memory" : [],

@@ -34,8 +34,8 @@ export async function followStart(
   const first = await readWorkload(api, name);
   if (call.switched("detach")) return printResult(call, shell, first, `${name} is accepted; see: aether workload show ${name}`);
   const restartsBefore = new Map(written.changed ? first.instances.map(({ placement, restarts }) => [placement, restarts]) : []);
-  const start = { runsNow: call.command.path[1] === "restart", changed: written.changed, restartsBefore };
   const isTimed = call.duration("timeout") !== undefined;
+  const start = { runsNow: call.command.path[1] === "restart", changed: written.changed, restartsBefore, isTimed };
   const news = narrator(api, written.index);
   let [seen, since, mostReady] = ["", 0, 0];
   const last = await watch({ api, name, call, shell }, "ready", async (workload, tell) => {

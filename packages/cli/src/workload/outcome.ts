@@ -1,5 +1,6 @@
 /** What a command that has started a workload makes of its state. */
 import type { InstanceShown, WorkloadShown } from "@aether/core/scheduler/shapes";
+import { hasCheck } from "@aether/core/workload-spec/checks";
 
 /** It counts once it has lasted `holdMs`. */
 export type Outcome = { readonly holdMs: number } & (
@@ -23,6 +24,8 @@ export interface Start {
   readonly runsNow: boolean;
   /** If not, the reasons to wait are older than the command. */
   readonly changed: boolean;
+  /** It was given a time to wait. */
+  readonly isTimed?: boolean;
   /** By placement: restarts that say nothing about this start. */
   readonly restartsBefore: ReadonlyMap<string, number>;
 }
@@ -36,7 +39,12 @@ export function outcomeOf(workload: WorkloadShown, start: Start): Outcome {
   const instance = brokenInstance(workload, start);
   if (instance !== undefined) return { is: "broken", instance, holdMs: 0 };
   if (state === "succeeded" || state === "scheduled") return { is: "ready", holdMs: 0 };
-  if (state === "running" && type !== "job") return { is: "ready", holdMs: spec.template.health ? 0 : provenMs };
+  if (state === "running" && type !== "job") return { is: "ready", holdMs: hasCheck(spec.template) ? 0 : provenMs };
+  const unready = workload.instances.find(
+    (one) => isCurrent(one, workload) && one.state === "running" && one.health === "unhealthy",
+  );
+  if (unready !== undefined && spec.template.readiness !== undefined && type !== "job" && start.isTimed !== true)
+    return { is: "broken", instance: unready, holdMs: spec.template.readiness.intervalMs };
   const reasons = waiting?.reasons ?? [];
   // Instances of a job make room for each other.
   const isBusy = workload.instances.some(

@@ -1,4 +1,5 @@
 /** `DeployApplication`: compares a blueprint with what runs. All of it is accepted, or none. */
+import { theCluster } from "../cluster/state.ts";
 import { DeploymentRequested, servicesMax } from "../deployment/events.ts";
 import { deploymentsOf, type Deployment } from "../deployment/state.ts";
 import { isForward } from "../deployment/transitions.ts";
@@ -9,6 +10,7 @@ import type { DomainEvent } from "../kernel/event.ts";
 import { sees, tenantOf } from "../kernel/tenancy.ts";
 import type { World } from "../kernel/world.ts";
 import { actorRefusal } from "../operator/decide.ts";
+import { checkRouteOf, withCheckRoute } from "../release/check-route.ts";
 import { deploymentId, inPlaceReason, isSameContent, runsTheSame, workloadName } from "../release/release.ts";
 import type { DeclaredService, Release } from "../release/release.ts";
 import { fastRollout, stepsFault, type Rollout } from "../release/rollout.ts";
@@ -112,13 +114,15 @@ function changeOf(world: World, declared: DeclaredService, force: boolean | unde
   const stable = row?.stable ?? null;
   const own = open.find(({ id, row: { release } }) => id === deploymentId(name, release.number))?.row;
   const change = { declared, row, rollout: settings.rollout };
-  if (force !== true && own !== undefined && isSameContent(own.release, content))
+  const comparedWith = ({ spec }: Release) => withCheckRoute(content, spec.template.checkRoute);
+  if (force !== true && own !== undefined && isSameContent(own.release, comparedWith(own.release)))
     return { ...change, action: "under-way", release: own.release, rollout: own.rollout };
-  if (force !== true && stable !== null && runsTheSame(stable, content)) {
-    const action = own === undefined && isSameContent(stable, content) ? "none" : "amend";
-    return { ...change, action, release: { ...content, number: stable.number } };
+  if (force !== true && stable !== null && runsTheSame(stable, comparedWith(stable))) {
+    const action = own === undefined && isSameContent(stable, comparedWith(stable)) ? "none" : "amend";
+    return { ...change, action, release: { ...comparedWith(stable), number: stable.number } };
   }
-  const release = numbered(world, name, content);
+  const checkRoute = (theCluster(world)?.row.featureLevel ?? 1) < 6 ? undefined : checkRouteOf(content);
+  const release = numbered(world, name, withCheckRoute(content, checkRoute));
   // Steps need a second side that serves.
   const isAlone = stable === null || (stable.inPlace && content.inPlace);
   return { ...change, action: "release", release, rollout: isAlone ? fastRollout(settings.rollout) : settings.rollout };

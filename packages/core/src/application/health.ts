@@ -1,7 +1,7 @@
 /** What a candidate's instances say against it. */
 import type { DeploymentRow } from "../deployment/state.ts";
 import type { World } from "../kernel/world.ts";
-import { isActive, type Placement } from "../placement/state.ts";
+import { isActive, isUnready, type Placement } from "../placement/state.ts";
 import { isReady } from "../scheduler/instances.ts";
 import { summaryOf } from "../scheduler/show.ts";
 import { workloads } from "../workload/state.ts";
@@ -40,6 +40,13 @@ export function outageOf({ ready, size, placements }: Side, row: DeploymentRow):
   const at = Math.max(row.stage?.since ?? row.since, ...placements.map((each) => each.row.since)) + row.rollout.evaluateMs;
   const last = placements.find((each) => isActive(each.row));
   return { at, reason: () => `no instance is healthy${last === undefined ? "" : `; ${nameOf(last)}: ${lastWord(last)}`}` };
+}
+
+/** For an instance that fails its readiness check. No restart will tell against it, so it has the time of a start to come back. */
+export function unreadyOf({ placements }: Side, { rollout }: DeploymentRow): Deadline | undefined {
+  const [first] = placements.filter(({ row }) => isActive(row) && isUnready(row)).toSorted((a, b) => a.at - b.at);
+  const reason = (one: Placement): string => `${nameOf(one)} was not ready for ${rollout.startMs / 1_000} s: ${lastWord(one)}`;
+  return first && { at: first.at + rollout.startMs, reason: () => reason(first) };
 }
 
 /** While it prepares a step. */

@@ -6,7 +6,7 @@ import type { World } from "../kernel/world.ts";
 import { percentText } from "../release/rollout.ts";
 import { entrancesBehind, isConfirmed } from "../routing/confirmation.ts";
 import { ServiceReleased } from "./events.ts";
-import { brokenBy, deadlineOf, outageOf, provenAt } from "./health.ts";
+import { brokenBy, deadlineOf, outageOf, provenAt, unreadyOf } from "./health.ts";
 import type { Side, Sides } from "./sides.ts";
 import type { Service } from "./state.ts";
 import { hasOnly } from "./workload-plan.ts";
@@ -58,7 +58,7 @@ function failure({ world, service, sides, deployment, routesFault, isDue }: Situ
       ? "a backup was restored"
       : sibling && `it was released together with ${sibling.id}, which did not complete`;
   if (called !== undefined) return [advance(deployment, "rollback-requested", "rolling-back", { reason: called })];
-  const outage = sides.stable === undefined ? undefined : outageOf(candidate, row);
+  const outage = sides.stable === undefined ? undefined : (outageOf(candidate, row) ?? unreadyOf(candidate, row));
   const reason =
     routesFault ?? brokenBy(candidate, row) ?? (outage !== undefined && isDue(outage.at) ? outage.reason() : undefined);
   return reason === undefined ? undefined : [advance(deployment, "candidate-failed", "rolling-back", { reason })];
@@ -101,7 +101,9 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
     ];
   },
 
-  holding({ world, service, deployment, isDue }, { ready, size }) {
+  holding({ world, service, sides, deployment, isDue }, candidate) {
+    const { ready, size } = candidate;
+    if (sides.stable !== undefined && unreadyOf(candidate, deployment.row) !== undefined) return undefined;
     const { stage, since, rollout } = deployment.row;
     const isInDoubt = stage?.judged?.verdict === "worse" || (ready.length === 0 && size > 0);
     // Services that are released together keep their way back until all have come this far.

@@ -124,7 +124,7 @@ function divided(reader: Reader, table: Table, path: Path): { readonly own: Tabl
 function withDefaults(table: Table, hasRoutes: boolean, environment: unknown): Table {
   const ports = table["ports"] ?? (hasRoutes ? [{ name: "http" }] : undefined);
   const hasTcp = Array.isArray(ports) && ports.some((port) => isTable(port) && port["protocol"] !== "udp");
-  const health = table["health"] ?? (hasTcp ? { interval: "2s" } : undefined);
+  const health = table["health"] ?? (hasTcp && !("readiness" in table) ? { interval: "2s" } : undefined);
   const filled = { ...table, ports, health, environment: laid(environment, table["environment"]) };
   return Object.fromEntries(Object.entries(filled).filter(([, value]) => value !== undefined));
 }

@@ -83,6 +83,9 @@ export function isServing({ report, run }: PlacementRow): boolean {
   return report.state.health === "healthy" || report.state.health === "unchecked";
 }
 
+/** It runs, and fails its readiness check. One that fails its health check is in the phase `restarting` at once. */
+export const isUnready = (row: PlacementRow): boolean => stateOf(row) === "unhealthy";
+
 export function evolvePlacement(
   row: PlacementRow | undefined,
   event: PlacementEvent,

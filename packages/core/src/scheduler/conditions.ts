@@ -1,7 +1,7 @@
 /** What can be wrong with workloads and volumes. */
 import type { Condition } from "../kernel/condition.ts";
 import type { World } from "../kernel/world.ts";
-import { isActive, placements, workloadOf, type Placement } from "../placement/state.ts";
+import { isActive, isUnready, placements, workloadOf, type Placement } from "../placement/state.ts";
 import { volumes, type VolumeRow } from "../volume/state.ts";
 import { wantsInstances, workloads, type WorkloadRow } from "../workload/state.ts";
 import { presenceOf } from "./eligibility.ts";
@@ -75,7 +75,12 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
       const first = [...failing].find((each) => isDown || !isStarting(each, now));
       if (first === undefined) return "unknown";
       const instance = showInstance(world, first);
-      const fact = instance.state === "unknown" ? "is on a lost node" : instance.exit === null ? "is not ready" : "keeps failing";
+      const fact =
+        instance.state === "unknown"
+          ? "is on a lost node"
+          : instance.exit === null || isUnready(first.row)
+            ? "is not ready"
+            : "keeps failing";
       return {
         summary: `workload ${name} is ${isDown ? "down" : "degraded"}: ${instance.name} ${fact}`,
         next: show(name),

@@ -8,6 +8,7 @@ import { PlacementRestartOrdered, PlacementRetired, PlacementStopOrdered, type S
 import type { Placement } from "../placement/state.ts";
 import { mustStopForRestore } from "../volume-job/state.ts";
 import { volumes, volumesOf } from "../volume/state.ts";
+import { hasCheck } from "../workload-spec/checks.ts";
 import { isShared, stemsOf } from "../workload-spec/storage.ts";
 import { wantsInstances } from "../workload/state.ts";
 import { cleanUp } from "./clean-up.ts";
@@ -151,7 +152,7 @@ class Planner {
   #unprovenUntil(instances: readonly Instance[]): readonly number[] {
     const { revision, spec } = this.#workload.row;
     const current = instances.flatMap(({ active }) => active.slice(0, 1));
-    if (spec.template.health !== undefined || current.every(({ row }) => row.revision === revision)) return [];
+    if (hasCheck(spec.template) || current.every(({ row }) => row.revision === revision)) return [];
     const started = current.filter((each) => each.row.revision === revision && isReady(this.#world, each));
     return started.map(({ row }) => row.since + provenMs).filter((until) => until > this.#now);
   }

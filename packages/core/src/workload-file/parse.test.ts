@@ -179,7 +179,11 @@ describe("docs/workload-toml.md", () => {
   it.each(tables)("has valid examples and true defaults %s", (header, keys) => {
     const required = Object.entries(keys).filter(([name, { otherwise }]) => otherwise === null || name === "content");
     const lines = required.map(([name, { example }]) => `${name} = ${example}\n`);
-    const needed = { "[health]": "[[ports]]\n", "[backup]": '[[volumes]]\nname = "a"\npath = "a"\nsize = "1GiB"\n' }[header];
+    const needed = {
+      "[health]": "[[ports]]\n",
+      "[readiness]": "[[ports]]\n",
+      "[backup]": '[[volumes]]\nname = "a"\npath = "a"\nsize = "1GiB"\n',
+    }[header];
     const base = `${sleeper}${needed ?? ""}${header}\n${lines.join("")}`;
     for (const [name, { example, otherwise }] of Object.entries(keys)) {
       expect(errorsOf(`${header}\n${name} = ${example}`).join()).not.toMatch(/must be|TOML/);

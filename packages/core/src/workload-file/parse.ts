@@ -108,6 +108,7 @@ function checkFile({ name, file, sources }: ParsedWorkload, around: Surroundings
     command: file.command,
     "init.command": file.init?.command,
     "health.command": file.health?.command,
+    "readiness.command": file.readiness?.command,
   })) {
     const word = words.find((each, at) => needsShell.test(each) && !/^-\w*[ce]$/.test(words[at - 1] ?? ""));
     if (word !== undefined)
@@ -127,7 +128,7 @@ function checkSpec({ file, sources }: ParsedWorkload, reader: Reader): void {
   const pinned = Object.fromEntries(sources.map(({ key }) => [key, { digest: `sha256:${"0".repeat(64)}`, name: `the ${key}` }]));
   const isLost = (key: keyof WorkloadFile): boolean => file[key] === undefined && reader.isBroken([key]);
   const isKindInDoubt = (["kind", "image", "artifact", "engine"] as const).some(isLost);
-  const isCheckInDoubt = isLost("ports") || reader.isBroken(["health", "command"]);
+  const isCheckInDoubt = isLost("ports") || ["health", "readiness"].some((kind) => reader.isBroken([kind, "command"]));
   for (const { path, message, hint } of specFaults(toSpec(file, pinned))) {
     const place = placeOf(path, file);
     const follows =

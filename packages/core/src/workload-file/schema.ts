@@ -15,6 +15,7 @@ import {
   WorkloadType,
   Name,
 } from "../workload-spec/spec.ts";
+import { healthSection, readinessSection } from "./check-sections.ts";
 import * as is from "./values.ts";
 
 export interface Key<A = unknown> extends is.Value<A> {
@@ -219,24 +220,8 @@ export const sections = {
       read_only: key(is.truth, "true", "false", "Refuses writes."),
     },
   },
-  health: {
-    doc: "With a check, an instance is ready once it passes. Without one, it is ready once it has started.",
-    keys: {
-      type: key(choice("exec", "tcp", "http"), '"http"', "exec with `command`, http with `path`, else tcp", "How to check."),
-      command: key(is.command, '["pg_isready"]', "none", "Runs inside the instance. Exit code 0 passes."),
-      port: key(is.name, '"web"', "the first TCP port", "The name of the port to check."),
-      path: key(is.textOf(1_024), '"/healthz"', "/", "What an http check gets."),
-      interval: key(is.duration(100), '"2s"', '`"10s"`', "Between two checks."),
-      timeout: key(is.duration(100), '"1s"', '`"5s"`', "A slower check has failed."),
-      grace: key(
-        is.duration(0),
-        '"2m"',
-        '`"30s"`; 5m for a vm',
-        "After a start, failures do not count for so long, or until a pass.",
-      ),
-      failures: key(is.whole(1, 1_000), "5", "`3`", "So many in a row count as a crash."),
-    },
-  },
+  health: healthSection,
+  readiness: readinessSection,
   restart: {
     doc: "What the node does when an instance ends by itself.",
     keys: {

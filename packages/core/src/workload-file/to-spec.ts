@@ -90,7 +90,8 @@ function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Templat
     files: files.map(({ path = "", content = "", mode = 0o644 }) => ({ path, content, mode })),
     volumes,
     mounts: mounts.map(({ source = "", path = "", read_only: readOnly = false }) => ({ source, path, readOnly })),
-    ...(file.health && { health: healthOf(file.health, ports, usual.startMs) }),
+    ...(file.health && { health: checkOf(file.health, ports, usual.startMs) }),
+    ...(file.readiness && { readiness: checkOf(file.readiness, ports, usual.startMs) }),
     restart: {
       when: restart.when ?? (isJob ? (restart.attempts === undefined ? "never" : "on-failure") : "always"),
       attempts: restart.attempts ?? (isJob ? 3 : null),
@@ -107,17 +108,17 @@ function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Templat
   };
 }
 
-function healthOf(
+function checkOf(
   health: NonNullable<WorkloadFile["health"]>,
   ports: Template["ports"],
   graceMs: number,
 ): NonNullable<Template["health"]> {
-  const { command, path, port } = health;
-  const type = health.type ?? (command === undefined ? (path === undefined ? "tcp" : "http") : "exec");
+  const { command, path, port, headers } = health;
+  const type = health.type ?? (command === undefined ? ((path ?? headers) === undefined ? "tcp" : "http") : "exec");
   const first = type === "exec" ? undefined : ports.find(({ protocol }) => protocol !== "udp");
   return {
     type,
-    ...given({ command, port: port ?? first?.name, path: path ?? (type === "http" ? "/" : undefined) }),
+    ...given({ command, port: port ?? first?.name, path: path ?? (type === "http" ? "/" : undefined), headers }),
     intervalMs: health.interval ?? 10_000,
     timeoutMs: health.timeout ?? 5_000,
     graceMs: health.grace ?? graceMs,

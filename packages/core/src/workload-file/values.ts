@@ -83,6 +83,11 @@ export const locations = value(
   "a path, or a list of at most 16",
 );
 
+export const headers = value(
+  Schema.Record(Schema.String, converted(Schema.Union([Schema.String, Schema.Int]), text(4_096), String)),
+  "a table of texts",
+);
+
 export const variables = value(
   Schema.Record(Schema.String, converted(Schema.Union([Schema.String, Schema.Int, Schema.Boolean]), text(32_768), String)),
   "a table of whole numbers, true, false and texts of at most 32768 characters",

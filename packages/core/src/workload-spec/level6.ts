@@ -9,10 +9,15 @@ type Keys<T> = Readonly<Record<string, (value: T) => boolean>>;
 const templateKeys: Keys<Template> = {
   "[init]": ({ init }) => init !== undefined,
   "${ports:…}, ${volumes:…}, ${instance:…} or ${services:…}": ({ references }) => references !== undefined,
+  "[readiness]": ({ readiness }) => readiness !== undefined,
+  "a check with headers": ({ health }) => health?.headers !== undefined,
 };
 
 /** Those that only members read. */
-const specKeys: Keys<WorkloadSpec> = {};
+const specKeys: Keys<WorkloadSpec> = {
+  // Nobody asked for this default, so an older agent may run the release, and checks it as it always did.
+  checkRoute: ({ template }) => template.checkRoute !== undefined,
+};
 
 const used = <T>(keys: Keys<T>, value: T): readonly string[] => Object.keys(keys).filter((key) => keys[key]?.(value));
 

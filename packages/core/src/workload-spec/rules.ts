@@ -1,6 +1,7 @@
 /** The rules of a spec that span fields. The leader checks them, whatever client sent the spec. */
 import { parseSecretReference } from "../config/references.ts";
 import { backupFaults } from "./backup-rules.ts";
+import { checkFaults, checksOf } from "./checks.ts";
 import { needsLease } from "./lease.ts";
 import { needsOf, portKey } from "./needs.ts";
 import { nextDueTime } from "./schedule.ts";
@@ -25,7 +26,7 @@ export const jsonBytes = (value: unknown): number => Buffer.byteLength(JSON.stri
 export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
   if (jsonBytes(spec) > specBytesMax)
     return [fault([], `the spec has more than ${specBytesMax / 1024} KiB`, "move large files into an artifact")];
-  const rules = [kindFaults, initFaults, machineFaults, portFaults, pathFaults, textFaults, healthFaults, timeFaults, needFaults];
+  const rules = [kindFaults, initFaults, machineFaults, portFaults, pathFaults, textFaults, checkFaults, timeFaults, needFaults];
   const ofTemplate = rules.flatMap((rule) => [...rule(spec.template)]);
   return [
     ...typeFaults(spec),
@@ -149,9 +150,13 @@ function* pathFaults({ kind, artifact, files, volumes, mounts }: Template): Faul
   }
 }
 
-function* textFaults({ command, environment, files, health, vm }: Template): Faults {
+function* textFaults(template: Template): Faults {
+  const { command, environment, files, vm } = template;
   yield* zeroFaults(["command"], command.join(""));
-  yield* zeroFaults(["health", "command"], health?.command?.join(""));
+  for (const [kind, check] of checksOf(template)) {
+    yield* zeroFaults([kind, "command"], check.command?.join(""));
+    for (const [name, value] of Object.entries(check.headers ?? {})) yield* secretFaults([kind, "headers", name], value);
+  }
   yield* zeroFaults(["vm", "kernelArgs"], vm?.kernelArgs);
   yield* secretFaults(["vm", "userData"], vm?.userData);
   for (const [at, { content }] of files.entries()) yield* secretFaults(["files", at, "content"], content);
@@ -172,24 +177,6 @@ function secretFaults(path: SpecFault["path"], text = ""): Faults {
     ([, inner, end]) => inner !== undefined && (end === "" || parseSecretReference(inner) === null),
   );
   return isMalformed ? [fault(path, "a reference to a secret is malformed", "for example: ${secrets:db/password}")] : [];
-}
-
-function* healthFaults({ health, ports }: Template): Faults {
-  if (health === undefined) return;
-  const { type, command, port, path } = health;
-  const unused = { exec: { port, path }, tcp: { command, path }, http: { command } }[type];
-  for (const [key, value] of Object.entries(unused))
-    if (value !== undefined) yield fault(["health", key], `a check of type ${type} has no ${key}`, "leave it out");
-  if (path !== undefined && !/^\/[!-~]*$/.test(path))
-    yield fault(["health", "path"], "this is no path of a URL", 'begin with "/", and percent-encode spaces and other letters');
-  if (type === "exec") {
-    if ((command?.[0] ?? "") === "") yield fault(["health", "command"], "an exec check needs a command", "name a program");
-    return;
-  }
-  const names = ports.filter(({ protocol }) => protocol !== "udp").map(({ name }) => name);
-  const hint = names.length === 0 ? "add one to [[ports]]" : `write one of ${names.join(", ")}`;
-  if (!names.includes(port ?? ports[0]?.name ?? ""))
-    yield fault(["health", "port"], "the check names no TCP port of the workload", hint);
 }
 
 function* timeFaults({ stop, restart, ...template }: Template): Faults {

@@ -18,9 +18,10 @@ export const referencesIn = (texts: readonly string[], tenant: string | null | u
   );
 
 /** What a running instance cannot be given anew. */
-export const startTextsOf = ({ environment, vm }: Template): readonly string[] => [
+export const startTextsOf = ({ environment, vm, health, readiness }: Template): readonly string[] => [
   ...Object.values(environment),
   vm?.userData ?? "",
+  ...[health, readiness].flatMap((check) => Object.values(check?.headers ?? {})),
 ];
 
 export const referencesOf = (template: Template, tenant: string | null | undefined): readonly SecretReference[] =>

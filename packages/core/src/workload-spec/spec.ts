@@ -59,11 +59,13 @@ const Health = Schema.Struct({
   command: optional(Words),
   port: optional(Name),
   path: optional(Path),
+  /** Values may hold `${secrets:…}`. Feature level 6. */
+  headers: optional(Schema.Record(Schema.String, text(4_096))),
   intervalMs: between(100, dayMs),
   timeoutMs: between(100, dayMs),
   /** Failures do not count for this long after a start, until the first success. */
   graceMs: between(0, dayMs),
-  /** So many in a row make it unhealthy, which counts as a failed run. */
+  /** So many in a row make it unhealthy. For `health` that counts as a failed run. */
   failures: between(1, 1_000),
 });
 
@@ -128,6 +130,10 @@ export const Template = Schema.Struct({
   /** Folders of the node, shown in a container or machine. */
   mounts: listOf(Schema.Struct({ source: Path, path: Path, readOnly: Schema.Boolean }), 8),
   health: optional(Health),
+  /** While it fails, the instance gets no traffic, and runs on. Feature level 6. */
+  readiness: optional(Health),
+  /** Set by the cluster: the route that HTTP checks imitate (release/check-route.ts). Feature level 6. */
+  checkRoute: optional(Schema.Struct({ host: matching(/^[a-z0-9.-]{1,253}$/, "a DNS name"), isTls: Schema.Boolean })),
   restart: Restart,
   stop: Schema.Struct({
     signal: Schema.Literals(["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGKILL"]),

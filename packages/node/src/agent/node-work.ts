@@ -107,12 +107,13 @@ export class NodeWork implements Work {
     this.#needs = new Needs(o.clock, (need) => probeNeed(need, runtimes, readSecret, this.#supervisor.tasks));
     this.#meter = new Meter(o.folder.path, runtimes.launcher);
     this.names = new NodeNames({ ...o, launcher: runtimes.launcher, supervisor: () => this.#supervisor });
+    const secrets = new TaskSecrets(o);
     this.#resources = new Resources({
       ...o,
       names: this.names,
       store,
       runtimes,
-      secrets: new TaskSecrets(o),
+      secrets,
       dataDir: o.folder.path,
       view: () => this.#view,
       copied: async (id) => this.#replicator?.idle(id),
@@ -142,8 +143,8 @@ export class NodeWork implements Work {
       resources: this.#resources,
       secrets: this.#resources,
       runtimeOf: runtimes.of,
-      checkHealth: (task, signal) =>
-        checkHealth(task, (command) => this.exec(task.id, { command: fillCommand(task, command) }), signal),
+      checkHealth: (task, signal, kind) =>
+        checkHealth(task, (command) => this.exec(task.id, { command: fillCommand(task, command) }), signal, kind, secrets),
       onChange: () => {
         this.#jobs.tasksChanged();
         this.names.directory.forget();

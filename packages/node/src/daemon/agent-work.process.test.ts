@@ -77,8 +77,44 @@ describe("a process on a node", () => {
     await reaches({ phase: "running", health: "healthy", host: "127.0.0.1" });
     const url = `http://127.0.0.1:${report().ports[0]?.port}`;
     expect(await (await fetch(`${url}/break`)).text()).toBe("web.0");
-    await reaches({ phase: "failed", message: "its health check failed: GET /ü b was answered with 503" });
+    await reaches({ phase: "failed", message: "its health check failed: GET /ü b was answered with 503: web.0" });
     await expect(fetch(url)).rejects.toThrow("fetch failed");
+  });
+
+  it("is checked with its route's host and its headers, and shows the answer without the secret", async () => {
+    put("secrets/token", "tok-8f3a1c9e\n");
+    const content = `require("http").createServer(({ headers: h }, a) => a
+      .writeHead(require("fs").existsSync("up") ? 200 : 503, { "content-type": "text/html" })
+      .end("<h1>" + [h.host, h["x-forwarded-proto"], h.authorization, h.authorization.length].join("\\n") + "</h1>")).listen(process.env.PORT);`;
+    show(
+      placed("exec node main.cjs", {
+        files: [{ path: "main.cjs", content, mode: 0o644 }],
+        ports: [{ name: "web", protocol: "http" }],
+        readiness: { ...health, graceMs: 0, type: "http", headers: { Authorization: "Bearer ${secrets:token}" } },
+        checkRoute: { host: "shop.example.test", isTls: true },
+      }),
+    );
+    const message = "its readiness check failed: GET / was answered with 503: shop.example.test https Bearer *** 19";
+    await reaches({ phase: "running", health: "unhealthy", message });
+    await (
+      await work.exec(id, { command: ["touch", "up"] })
+    ).exited;
+    await reaches({ phase: "running", health: "healthy", message: "", restarts: 0 });
+  });
+
+  it("shows the last line of a failed check command, without the secret", async () => {
+    put("secrets/db", "hunter2");
+    const command = ["sh", "-c", 'echo connecting; echo first >&2; echo "wrong password $WORD for db" >&2; exit 2'];
+    show(
+      placed("exec sleep 60", {
+        environment: { WORD: "${secrets:db}" },
+        health: { ...health, type: "exec", command, graceMs: 0 },
+      }),
+    );
+    await reaches({
+      phase: "failed",
+      message: "its health check failed: the command exited with code 2: wrong password *** for db",
+    });
   });
 
   it("fails a tcp check while nothing listens", async () => {

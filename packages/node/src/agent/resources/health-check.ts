@@ -1,40 +1,93 @@
-/** One health check of a real task. What the workload answers may hold a secret, so only codes are told. */
+/** One check of a real task. */
 import { addAbortListener, once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { get as getSecurely } from "node:https";
 import { connect } from "node:net";
+import { finished } from "node:stream/promises";
+import { setTimeout as sleep } from "node:timers/promises";
+import { isVisitorLike, portOfCheck, type Check, type CheckKind } from "@aether/core/workload-spec/checks";
+import { fillText } from "../runtime/references.ts";
 import type { Execution, Task } from "../runtime/runtime.ts";
+import { excerptOf } from "./check-output.ts";
+import { withSecrets } from "./secrets.ts";
+import type { TaskSecrets } from "./task-secrets.ts";
 
-/** Rejects with the reason. */
+type Secrets = Pick<TaskSecrets, "of" | "valuesOf">;
+
+const keptCharsMax = 4_096;
+/** A child of the command may keep its output open. */
+const lastOutputMs = 100;
+
+/** Rejects with the reason. That holds the check's output only if `secrets` tells what to hide in it. */
 export async function checkHealth(
   task: Task,
   exec: (command: readonly string[]) => Promise<Execution>,
   signal: AbortSignal,
+  kind: CheckKind = "health",
+  secrets?: Secrets,
 ): Promise<void> {
-  const { type, command = [], port: name, path = "/" } = task.template.health ?? {};
-  if (type === "exec") return checkExit(await exec(command), signal);
-  const declared = task.template.ports.find((port) => (name === undefined ? port.protocol !== "udp" : port.name === name));
-  const target = { host: task.host, port: task.ports[declared?.name ?? ""] ?? 0, signal };
-  if (type === "tcp") {
-    const socket = connect(target);
-    await once(socket, "connect").finally(() => socket.destroy());
-    return;
-  }
-  // The check asks whether it answers, not who it is.
-  const options = { ...target, path: path.replaceAll(/[^!-~]+/g, encodeURIComponent), agent: false, rejectUnauthorized: false };
-  const request = (declared?.protocol === "https" ? getSecurely : get)(options).on("error", () => undefined);
-  const [response] = (await once(request, "response")) as [IncomingMessage];
-  const { statusCode = 0 } = response;
-  // Servers log an error when the client hangs up in mid-answer.
-  await once(response.resume(), "end");
-  if (statusCode < 200 || statusCode >= 400) throw new Error(`GET ${path} was answered with ${statusCode}`);
+  const check = task.template[kind];
+  if (check === undefined) return;
+  const failure =
+    check.type === "exec"
+      ? await runCommand(await exec(check.command ?? []), signal)
+      : await askPort(task, check, signal, secrets);
+  if (failure === undefined) return;
+  const values = failure.output === "" ? undefined : await secrets?.valuesOf(task).catch(() => undefined);
+  const excerpt = values === undefined ? "" : excerptOf(failure.output, values, check.type === "exec" ? "end" : "start");
+  throw new Error(excerpt === "" ? failure.reason : `${failure.reason}: ${excerpt}`);
 }
 
-async function checkExit(execution: Execution, signal: AbortSignal): Promise<void> {
+type Failure = { readonly reason: string; readonly output: string } | undefined;
+
+async function askPort(task: Task, check: Check, signal: AbortSignal, secrets: Secrets | undefined): Promise<Failure> {
+  const { path = "/" } = check;
+  const declared = portOfCheck(task.template, check);
+  const target = { host: task.host, port: task.ports[declared?.name ?? ""] ?? 0, signal };
+  if (check.type === "tcp") {
+    const socket = connect(target);
+    await once(socket, "connect").finally(() => socket.destroy());
+    return undefined;
+  }
+  const headers = await headersOf(task, check, secrets);
+  // The check asks whether it answers, not who it is.
+  const options = { ...target, path: path.replaceAll(/[^!-~]+/g, encodeURIComponent), agent: false, rejectUnauthorized: false };
+  const request = (declared?.protocol === "https" ? getSecurely : get)({ ...options, headers }).on("error", () => undefined);
+  const [response] = (await once(request, "response")) as [IncomingMessage];
+  const { statusCode = 0 } = response;
+  let body = "";
+  response.setEncoding("utf8").on("data", (chunk: string) => (body += chunk.slice(0, keptCharsMax - body.length)));
+  // Servers log an error when the client hangs up in mid-answer.
+  await once(response, "end");
+  if (statusCode >= 200 && statusCode < 400) return undefined;
+  const isHtml = response.headers["content-type"]?.startsWith("text/html") === true;
+  const output = isHtml ? body.replaceAll(/<(style|script)\b[^]*?(?:<\/\1>|$)|<[^<>]*>/gi, " ") : body;
+  return { reason: `GET ${path} was answered with ${statusCode}`, output };
+}
+
+async function headersOf(task: Task, check: Check, secrets: Secrets | undefined): Promise<Record<string, string>> {
+  const route = isVisitorLike(task.template, check) ? task.template.checkRoute : undefined;
+  const headers: Record<string, string> = {
+    ...(route && { Host: route.host }),
+    ...(route?.isTls === true && { "X-Forwarded-Proto": "https" }),
+  };
+  // Of two names that differ only in case, Node sends the later.
+  for (const [name, text] of Object.entries(check.headers ?? {}))
+    headers[name] =
+      secrets && text.includes("${") ? withSecrets(fillText(task, text), task.tenant, (await secrets.of(task)).read) : text;
+  return headers;
+}
+
+async function runCommand(execution: Execution, signal: AbortSignal): Promise<Failure> {
   const listener = addAbortListener(signal, () => execution.kill());
   execution.stdin.end();
-  execution.stdout.resume();
-  execution.stderr.resume();
+  const outputs = [execution.stderr, execution.stdout];
+  const printed = ["", ""];
+  for (const [at, output] of outputs.entries())
+    output.setEncoding("utf8").on("data", (chunk: string) => (printed[at] = `${printed[at]}${chunk}`.slice(-keptCharsMax)));
   const code = await execution.exited.finally(() => listener[Symbol.dispose]());
-  if (code !== 0) throw new Error(`the command exited with code ${code}`);
+  if (code === 0) return undefined;
+  await Promise.race([Promise.allSettled(outputs.map((output) => finished(output))), sleep(lastOutputMs)]);
+  const text = printed.map((each) => each.trim()).find((each) => each !== "") ?? "";
+  return { reason: `the command exited with code ${code}`, output: text.slice(text.lastIndexOf("\n") + 1) };
 }

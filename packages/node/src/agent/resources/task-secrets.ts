@@ -24,6 +24,9 @@ interface Kept {
   /** Why the last fetch did not give these. */
   readonly faults: Map<string, string>;
   saved: Copy;
+  /** Every value that this process has read for the task, oldest first. The program may still hold an old one. */
+  readonly given: Set<string>;
+  isNoted?: boolean;
 }
 
 const fetchedKey = (reference: SecretReference): string => `member:${referenceText(reference)}`;
@@ -38,6 +41,18 @@ function textFault({ template, tenant }: Task, { values }: Kept): string | undef
   } catch (error) {
     return reasonOf(error);
   }
+}
+
+const givenMax = 1_000;
+
+function note({ given }: Kept, reference: SecretReference, value: string | Buffer): string | Buffer {
+  try {
+    given.add(textOf(reference, value));
+  } catch {
+    given.add(value.toString());
+  }
+  for (const oldest of given) if (given.size > givenMax) given.delete(oldest);
+  return value;
 }
 
 export class TaskSecrets {
@@ -102,7 +117,17 @@ export class TaskSecrets {
         return text;
       }
     };
-    return { read, seal: () => this.#save(task, kept) };
+    const readAndNote: SecretOf = (path, part) => note(kept, { ...part, path }, read(path, part));
+    return { read: readAndNote, seal: () => this.#save(task, kept) };
+  }
+
+  /** What must be hidden in the task's output. Rejects if one of its secrets cannot be read. */
+  async valuesOf(task: Task): Promise<readonly string[]> {
+    const [kept, { read }] = [await this.#keptOf(task), await this.of(task)];
+    // An earlier agent may have started it.
+    if (kept.isNoted !== true) for (const reference of referencesOf(task.template, task.tenant)) read(reference.path, reference);
+    kept.isNoted = true;
+    return [...kept.given];
   }
 
   forget(id: string): void {
@@ -129,7 +154,7 @@ export class TaskSecrets {
       const saved =
         (await this.#copies.load(task).catch((error: unknown) => this.#warn("seal-damaged", task, error))) ??
         new Map<string, string>();
-      return { values: new Map(saved), faults: new Map(), saved };
+      return { values: new Map(saved), faults: new Map(), saved, given: new Set() };
     };
     const kept = this.#kept.get(task.id) ?? load();
     this.#kept.set(task.id, kept);

@@ -1,25 +1,86 @@
-/** When health is checked, and what the results add up to. */
+/** When a run's checks are made, and what their results add up to (docs/internals/workloads.md#checks). */
+import type { PlacementReport } from "@aether/core/placement/report";
+import { checksOf, type Check, type CheckKind } from "@aether/core/workload-spec/checks";
 import type { Task } from "../runtime/runtime.ts";
 import type { TaskRecord, WorkPorts } from "./ports.ts";
 import { reasonOf } from "./record.ts";
 
 /** Until the first success, the pause between checks is a quarter of the run's age, within these. */
 const eagerMs = { min: 25, max: 1_000 };
+/** Most programs start within this time, and their first failures are of no interest. */
+const quietMs = 10_000;
+/** Each new message is an entry of the log, and output may hold a clock. So the pause between two doubles, within these. */
+const retellMs = { min: 5_000, max: 3_600_000 };
 
-/** `onVerdict` gets null for healthy, or why it is unhealthy. Returns the canceller. */
+export type CheckStatus = Pick<PlacementReport, "health" | "message">;
+
+const passed: CheckStatus = { health: "healthy", message: "" };
+
+/**
+ * `onVerdict` gets null when the program is alive, or why it must be restarted. `onStatus` gets each change of what the checks say together:
+ * it is healthy while all of them pass. Returns the canceller.
+ */
 export function watchHealth(
+  ports: WorkPorts,
+  task: Task,
+  { startAt, readyAt, report }: TaskRecord,
+  onVerdict: (fault: string | null) => void,
+  onStatus: (status: CheckStatus) => void = () => undefined,
+): () => void {
+  // An earlier agent may have watched this run.
+  const before: Record<CheckKind, CheckStatus["health"]> = {
+    health: readyAt === null ? "unknown" : "healthy",
+    readiness: report.health,
+  };
+  const checks = checksOf(task.template);
+  const statuses = new Map(checks.map(([kind]): [CheckKind, CheckStatus] => [kind, { health: before[kind], message: "" }]));
+  let told: CheckStatus = { health: report.health, message: "" };
+
+  const cancellers = checks.map(([kind, check]) =>
+    repeatCheck(ports, task, { kind, check, startAt, health: before[kind] }, (status, fault) => {
+      const all = [...statuses.set(kind, status).values()];
+      const unknown = all.filter(({ health }) => health === "unknown");
+      const worst =
+        all.find(({ health }) => health === "unhealthy") ?? unknown.find(({ message }) => message !== "") ?? unknown[0] ?? passed;
+      if (worst.health !== told.health || worst.message !== told.message) onStatus((told = worst));
+      if (status.health === "unknown") return;
+      if (kind === "health") onVerdict(status.health === "healthy" ? null : fault);
+      // Without a health check it counts as started from here on, so that a corrected secret can be signalled to it.
+      else if (task.template.health === undefined) onVerdict(null);
+    }),
+  );
+  return () => cancellers.forEach((cancel) => cancel());
+}
+
+interface Watched {
+  readonly kind: CheckKind;
+  readonly check: Check;
+  readonly startAt: number;
+  readonly health: CheckStatus["health"];
+}
+
+/** `onResult` is called after each check. */
+function repeatCheck(
   { clock, checkHealth }: WorkPorts,
   task: Task,
-  { startAt, readyAt }: TaskRecord,
-  onVerdict: (fault: string | null) => void,
+  { kind, check: { intervalMs, timeoutMs, graceMs, failures }, startAt, health }: Watched,
+  onResult: (status: CheckStatus, fault: string | null) => void,
 ): () => void {
-  if (task.template.health === undefined) return () => undefined;
-  const { intervalMs, timeoutMs, graceMs, failures } = task.template.health;
-  let hasPassed = readyAt !== null;
+  let status: CheckStatus = { health, message: "" };
   let inRow = 0;
   // Eager checks must not use up the allowed failures, so one counts in each interval.
   let countsAt = startAt + Math.max(graceMs, intervalMs);
+  let [tellsAt, tellPauseMs] = [Math.min(countsAt, startAt + quietMs), retellMs.min];
 
+  const afterFailure = (fault: string, now: number): CheckStatus => {
+    if (status.health !== "unknown" || now >= countsAt) [inRow, countsAt] = [inRow + 1, now + intervalMs];
+    const next = inRow >= failures ? "unhealthy" : status.health;
+    const message = `its ${kind} check ${next === "unhealthy" ? "failed" : "has not passed"}: ${fault}`;
+    if (next === "healthy" || (next === status.health && (now < tellsAt || message === status.message))) return status;
+    tellPauseMs = next === status.health ? Math.min(retellMs.max, 2 * tellPauseMs) : retellMs.min;
+    tellsAt = now + tellPauseMs;
+    return { health: next, message };
+  };
   const check = (): void => {
     const attempt = new AbortController();
     const cancelTimeout = clock.after(timeoutMs, () => settle(`no answer within ${timeoutMs / 1_000} s`));
@@ -31,13 +92,13 @@ export function watchHealth(
       if (attempt.signal.aborted) return;
       cancel();
       const now = clock.now();
-      if (fault === null) [hasPassed, inRow] = [true, 0];
-      else if (hasPassed || now >= countsAt) [inRow, countsAt] = [inRow + 1, now + intervalMs];
+      if (fault === null) inRow = 0;
+      status = fault === null ? passed : afterFailure(fault, now);
       const eager = Math.min(intervalMs, eagerMs.max, Math.max(eagerMs.min, Math.floor((now - startAt) / 4)));
-      cancel = clock.after(hasPassed ? intervalMs : eager, check);
-      if (fault === null || inRow >= failures) onVerdict(fault);
+      cancel = clock.after(status.health === "unknown" ? eager : intervalMs, check);
+      onResult(status, fault);
     };
-    void checkHealth(task, attempt.signal)
+    void checkHealth(task, attempt.signal, kind)
       .then(() => null, reasonOf)
       .then(settle);
   };

@@ -2,6 +2,7 @@
 import type { Assignment } from "@aether/core/placement/assignment";
 import type { PlacementReport } from "@aether/core/placement/report";
 import type { VolumeOrder } from "@aether/core/volume/order";
+import type { CheckKind } from "@aether/core/workload-spec/checks";
 import type { AgentPorts } from "../ports.ts";
 import type { Inputs, Runtime, Task } from "../runtime/runtime.ts";
 
@@ -78,8 +79,8 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     hasEnded(task: Task): boolean;
   };
   readonly runtimeOf: (task: Task) => Promise<Runtime>;
-  /** One health check: it rejects with the reason. `signal` ends it. */
-  readonly checkHealth: (task: Task, signal: AbortSignal) => Promise<void>;
+  /** One check: it rejects with the reason. `signal` ends it. */
+  readonly checkHealth: (task: Task, signal: AbortSignal, kind?: CheckKind) => Promise<void>;
   /** `observe` would give something new. */
   readonly onChange: () => void;
 }

@@ -228,6 +228,55 @@ describe("health checks", () => {
   });
 });
 
+describe("a readiness check", () => {
+  const check = { type: "tcp", intervalMs: 1_000, timeoutMs: 500, graceMs: 0, failures: 2 } as const;
+
+  it("ends traffic and brings it back, without a restart", async () => {
+    await node.show(placed({ readiness: check }));
+    await pass(100);
+    expect(node.report()?.health).toBe("healthy");
+    node.readiness = fails("no database");
+    await pass(1_000);
+    expect(node.report()?.health).toBe("healthy");
+    await pass(600_000);
+    expect(node.report()).toMatchObject({
+      phase: "running",
+      health: "unhealthy",
+      message: "its readiness check failed: no database",
+    });
+    node.readiness = works;
+    await pass(1_000);
+    expect([node.report()?.health, node.report()?.message, node.starts.length]).toEqual(["healthy", "", 1]);
+  });
+
+  it("gives no traffic before the health check has passed too, and does not stop that from restarting", async () => {
+    node.health = fails("refused");
+    await node.show(placed({ readiness: check, health: check }));
+    await pass(1_500);
+    expect(node.report()).toMatchObject({ health: "unknown", message: "its health check has not passed: refused" });
+    await pass(8_000);
+    expect(node.report()?.restarts).toBe(1);
+  });
+
+  it("keeps its verdict when the agent restarts", async () => {
+    await node.show(placed({ readiness: check, health: check }));
+    await pass(100);
+    node.readiness = fails("no database");
+    await pass(3_000);
+    await node.restartAgent();
+    await pass(100);
+    expect(node.report()).toMatchObject({ health: "unhealthy", message: "its readiness check failed: no database" });
+  });
+
+  it("does not report each of many different outputs", async () => {
+    node.readiness = () => Promise.reject(new Error(`failed at ${Date.now()}`));
+    await node.show(placed({ readiness: check }));
+    const messages = new Set<string | undefined>();
+    for (let second = 0; second < 600; second++) await pass(1_000).then(() => messages.add(node.report()?.message));
+    expect(messages.size).toSatisfy((count: number) => count > 3 && count < 12);
+  });
+});
+
 describe("a singleton", () => {
   const template = { singleton: true, stop: { signal: "SIGTERM", graceMs: 3_600_000 } } as const;
 

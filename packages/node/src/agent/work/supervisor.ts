@@ -2,6 +2,7 @@
 import type { Assignment, PlacementView } from "@aether/core/placement/assignment";
 import { isFinal } from "@aether/core/placement/transitions";
 import type { VolumeOrder } from "@aether/core/volume/order";
+import { hasCheck } from "@aether/core/workload-spec/checks";
 import { needsLease } from "@aether/core/workload-spec/lease";
 import type { Orders, Work } from "../ports.ts";
 import type { Task } from "../runtime/runtime.ts";
@@ -69,7 +70,7 @@ export class Supervisor implements Work {
     this.#orders = orders;
     for (const [id, placement] of this.#placements) {
       if (placement.wanted === "ended" || this.#runners.has(id)) continue;
-      const health = placement.template.health === undefined ? "unchecked" : "unknown";
+      const health = hasCheck(placement.template) ? "unknown" : "unchecked";
       this.#runners.set(id, new TaskRunner(this.#p, this.#supervision, newRecord(id, { run: placement.run, health })));
     }
     this.#fenced = [...this.#runners.values()].filter(

@@ -4,10 +4,11 @@ import { killAfterMs } from "@aether/core/agent-protocol/times";
 import type { Assignment } from "@aether/core/placement/assignment";
 import type { Exit, PlacementReport } from "@aether/core/placement/report";
 import { isFinal } from "@aether/core/placement/transitions";
+import { hasCheck } from "@aether/core/workload-spec/checks";
 import { needsLease } from "@aether/core/workload-spec/lease";
 import { Uncovered } from "../runtime/guard.ts";
 import type { Observation, Task } from "../runtime/runtime.ts";
-import { watchHealth } from "./health.ts";
+import { watchHealth, type CheckStatus } from "./health.ts";
 import type { StopCause, TaskRecord, WorkPorts } from "./ports.ts";
 import { isLaunched, reasonOf } from "./record.ts";
 import { afterExit, unknownExit } from "./restart-policy.ts";
@@ -39,7 +40,14 @@ export class TaskRunner {
   readonly #secrets: SecretWait;
   #record: TaskRecord;
   /** The run that this process has seen running. */
-  #run: { exit?: Exit; verdict?: string | null; eviction?: string; unwatch?: () => void } | null = null;
+  #run: {
+    exit?: Exit;
+    verdict?: string | null;
+    status?: CheckStatus;
+    isUnsaved?: boolean;
+    eviction?: string;
+    unwatch?: () => void;
+  } | null = null;
   #preparing: AbortController | null = null;
   #stepping: Promise<void> | null = null;
   #cancelTimer: (() => void) | undefined;
@@ -155,7 +163,7 @@ export class TaskRunner {
       const task = await resources.renew(prepared);
       const inputs = await resources.inputsOf(task);
       const ports = Object.entries(task.ports).map(([name, port]) => ({ name, port }));
-      const health = task.template.health === undefined ? "unchecked" : "unknown";
+      const health = hasCheck(task.template) ? "unknown" : "unchecked";
       await this.#save({ task, stage: "launching", boot, startAt: clock.now() }, { host: task.host, ports, health });
       if (!mayStart()) return await this.#save({ stage: "idle" });
       this.#isFenced = false;
@@ -192,7 +200,11 @@ export class TaskRunner {
       await this.#stop(task);
       [this.#run, this.#isDue] = [null, true];
     } else if (run.verdict === null && this.#record.readyAt === null) await this.#save({ readyAt: this.#p.clock.now() });
-    else if (typeof wanted !== "string" && wanted.secretsChanged !== undefined) await this.#reload(task, wanted.secretsChanged);
+    else if (run.isUnsaved === true) {
+      // The next agent begins with the stored health, and must not give traffic to an instance that is not ready.
+      run.isUnsaved = false;
+      await this.#save({});
+    } else if (typeof wanted !== "string" && wanted.secretsChanged !== undefined) await this.#reload(task, wanted.secretsChanged);
   }
 
   /** Rewrites its files, then signals it. One that is not ready may have no handler for the signal yet. */
@@ -204,7 +216,7 @@ export class TaskRunner {
       (await this.#p.runtimeOf(task)).signal?.(task, signal);
       this.#p.log.info("task-signalled", { task: task.id, signal });
     }
-    await this.#save({ secretsAt: at, owesSignal: false }, { message: "" });
+    await this.#save({ secretsAt: at, owesSignal: false }, { message: this.#run?.status?.message ?? "" });
   }
 
   #causeToStop(task: Task, wanted: Wanted): StopCause | null {
@@ -225,7 +237,7 @@ export class TaskRunner {
       this.#fence();
       this.#p.onChange();
       if (cause === null) this.#tell({ phase: "running", message: "", unenforced: seen.unenforced });
-      return this.#save({ stage: "launched", readyAt: task.template.health === undefined ? startAt : readyAt });
+      return this.#save({ stage: "launched", readyAt: hasCheck(task.template) ? readyAt : startAt });
     }
     const hasBooted = boot !== this.#p.boot;
     if (seen.state === "absent" && stage === "launching" && !hasBooted) return this.#save({ stage: "idle", cause: null });
@@ -250,9 +262,14 @@ export class TaskRunner {
   #watch(task: Task, exited: Promise<Exit>): void {
     this.#run = {};
     const run = this.#run;
-    run.unwatch = watchHealth(this.#p, task, this.#record, (verdict) => {
+    const onVerdict = (verdict: string | null): void => {
       run.verdict = verdict;
-      this.#tell({ health: verdict === null ? "healthy" : "unhealthy" });
+      this.wake();
+    };
+    run.unwatch = watchHealth(this.#p, task, this.#record, onVerdict, (status) => {
+      run.status = status;
+      run.isUnsaved = task.template.readiness !== undefined;
+      this.#tell(status);
       this.wake();
     });
     const onExit = (exit: Exit): void => {

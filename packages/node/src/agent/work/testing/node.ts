@@ -23,6 +23,7 @@ export class Node {
   readonly signals: string[] = [];
   secrets: NonNullable<WorkPorts["secrets"]> = { fetchSecrets: async () => null, rewriteOf: async () => null };
   health = works;
+  readiness = works;
   launch = works;
   prepare: Runtime["prepare"] = works;
   supervisor = this.#agent("first");
@@ -98,7 +99,7 @@ export class Node {
       },
       secrets: { fetchSecrets: (task) => this.secrets.fetchSecrets(task), rewriteOf: (task) => this.secrets.rewriteOf(task) },
       runtimeOf: async () => runtime,
-      checkHealth: () => this.health(),
+      checkHealth: (_task, _signal, kind = "health") => this[kind](),
       onChange: () => undefined,
     };
     return new Supervisor(ports, { records: [...this.records.values()], leaseUntil: this.#leaseUntil });

@@ -1,0 +1,61 @@
+/** A template's two checks: `health` restarts an instance that fails it, and `readiness` only ends its traffic. */
+import type { SpecFault } from "./rules.ts";
+import type { Template } from "./spec.ts";
+
+export type Check = NonNullable<Template["health"]>;
+export type CheckKind = "health" | "readiness";
+
+export const checksOf = (template: Template): readonly (readonly [CheckKind, Check])[] =>
+  (["health", "readiness"] as const).flatMap((kind) => (template[kind] === undefined ? [] : [[kind, template[kind]] as const]));
+
+export const hasCheck = ({ health, readiness }: Template): boolean => (health ?? readiness) !== undefined;
+
+/** The port that a tcp or http check connects to. */
+export const portOfCheck = ({ ports }: Template, check: Check) =>
+  ports.find(({ name, protocol }) => (check.port === undefined ? protocol !== "udp" : name === check.port));
+
+/** Routes lead to the first port, so only a check of that one passes for a visitor. */
+export const isVisitorLike = (template: Template, check: Check): boolean =>
+  check.type === "http" && portOfCheck(template, check) === template.ports[0];
+
+const headersMax = 16;
+/** They would make the request another one than a plain GET. */
+const framingHeaders = /^(?:content-length|transfer-encoding|connection|upgrade|expect|trailer)$/i;
+
+export function* checkFaults(template: Template): Iterable<SpecFault> {
+  for (const [kind, check] of checksOf(template))
+    for (const [path, message, hint] of faultsOf(check, template.ports)) yield { path: [kind, ...path], message, hint };
+}
+
+type Faults = Iterable<readonly [path: readonly string[], message: string, hint: string]>;
+
+function* faultsOf({ type, command, port, path, headers }: Check, ports: Template["ports"]): Faults {
+  const unused = { exec: { port, path, headers }, tcp: { command, path, headers }, http: { command } }[type];
+  for (const [key, value] of Object.entries(unused))
+    if (value !== undefined) yield [[key], `a check of type ${type} has no ${key}`, "leave it out"];
+  if (path !== undefined && !/^\/[!-~]*$/.test(path))
+    yield [["path"], "this is no path of a URL", 'begin with "/", and percent-encode spaces and other letters'];
+  yield* headerFaults(Object.entries(headers ?? {}));
+  if (type === "exec") {
+    if ((command?.[0] ?? "") === "") yield [["command"], "an exec check needs a command", "name a program"];
+    return;
+  }
+  const names = ports.filter(({ protocol }) => protocol !== "udp").map(({ name }) => name);
+  const hint = names.length === 0 ? "add one to [[ports]]" : `write one of ${names.join(", ")}`;
+  if (!names.includes(port ?? ports[0]?.name ?? "")) yield [["port"], "the check names no TCP port of the workload", hint];
+}
+
+function* headerFaults(headers: readonly (readonly [string, string])[]): Faults {
+  if (headers.length > headersMax)
+    return yield [["headers"], `there are ${headers.length} headers`, `write at most ${headersMax}`];
+  for (const [at, [name, value]] of headers.entries()) {
+    const path = ["headers", name];
+    if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(name))
+      yield [path, "this is no name of a header", "write letters, digits and hyphens, without a colon"];
+    else if (framingHeaders.test(name)) yield [path, `a check cannot set ${name}`, "leave it out"];
+    else if (headers.findIndex(([other]) => other.toLowerCase() === name.toLowerCase()) < at)
+      yield [path, `the header ${name} is there twice`, "names of headers ignore case; remove one"];
+    if (/[^ -~]/.test(value))
+      yield [path, "a header's value must be printable ASCII", "write it on one line, and encode other letters"];
+  }
+}

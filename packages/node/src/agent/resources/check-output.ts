@@ -1,0 +1,52 @@
+/** What a failed check has printed, made fit for the replicated log: one short line of plain text without the task's secrets. */
+import { stripVTControlCharacters } from "node:util";
+
+const shownCharsMax = 200;
+/** Programs cut, wrap and quote values, so every piece of this length is hidden. A shorter secret is hidden where it stands whole. */
+const pieceChars = 8;
+
+/** `keep`: the side that is shown of a long text. */
+export function excerptOf(output: string, secrets: readonly string[], keep: "start" | "end"): string {
+  const cut = (text: string, chars: number): string => (keep === "start" ? text.slice(0, chars) : text.slice(-chars));
+  const whole = plain(output);
+  // The margin lets a secret be recognised that the cut divides.
+  const text = cut(whole, shownCharsMax + pieceChars);
+  const marked = [...hiddenIn(text, secrets)].map((isHidden, at) => (isHidden === 1 ? "\0" : text[at])).join("");
+  const shown = cut(marked, shownCharsMax).replaceAll(/\0+/g, "***").toWellFormed();
+  return whole.length <= shownCharsMax ? shown : keep === "start" ? `${shown}…` : `…${shown}`;
+}
+
+const plain = (text: string): string =>
+  stripVTControlCharacters(text)
+    .replaceAll(/\p{Cf}/gu, "")
+    .replaceAll(/[\s\p{Cc}]+/gu, " ")
+    .trim();
+
+/** 1 for each character of `text` that may be of a secret. */
+function hiddenIn(text: string, secrets: readonly string[]): Uint8Array {
+  const hidden = new Uint8Array(text.length);
+  for (const form of new Set(secrets.flatMap(formsOf))) {
+    const chars = Math.min(pieceChars, form.length);
+    for (let at = 0; at + chars <= text.length; at++)
+      if (form.includes(text.slice(at, at + chars))) hidden.fill(1, at, at + chars);
+  }
+  return hidden;
+}
+
+/** As it is, and as in a URL, JSON, hex and Base64, where it may begin at any of three bytes, as in Basic authentication. */
+function formsOf(secret: string): readonly string[] {
+  const bytes = Buffer.from(secret);
+  // Without the first and last character, which also depend on the bytes beside the secret.
+  const base64 = [0, 1, 2].map((before) =>
+    Buffer.concat([Buffer.alloc(before), bytes])
+      .toString("base64")
+      .slice(Math.ceil((before * 4) / 3), Math.floor(((before + bytes.length) * 4) / 3)),
+  );
+  const encoded = [...base64, bytes.toString("hex")];
+  // Only the last line of a command's output is shown.
+  const lines = secret.split("\n", 100).filter((line) => line.length < pieceChars && /\w/.test(line));
+  return [
+    ...[secret, ...lines, encodeURIComponent(secret.toWellFormed()), JSON.stringify(secret).slice(1, -1)].map(plain),
+    ...encoded.filter((form) => form.length >= 4),
+  ].filter((form) => form !== "");
+}

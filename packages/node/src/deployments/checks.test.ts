@@ -1,0 +1,46 @@
+/** What releases make of readiness, and which route their checks imitate. */
+import { expect, it } from "vitest";
+import { FeatureLevelRaised } from "@aether/core/cluster/events";
+import { theCluster } from "@aether/core/cluster/state";
+import { workloads } from "@aether/core/workload/state";
+import { serviceText, servingSite, Site } from "./testing/site.ts";
+
+const checked = (release: number): string =>
+  serviceText(release, 'health.path = "/up"').replace('.com" }', '.com", tls = "cluster" }');
+const routeOf = (site: Site, workload: string) => site.world.get(workloads, workload)?.row.spec.template.checkRoute;
+
+function setLevel(site: Site, level: number): void {
+  const { id = "", row } = theCluster(site.world) ?? {};
+  site.apply([FeatureLevelRaised.of(id, { from: row?.featureLevel ?? 1, level })]);
+}
+
+it("checks get the first route's host with the first release after an upgrade, and not before", async () => {
+  const site = new Site();
+  setLevel(site, 5);
+  await site.deploy(checked(1));
+  expect(site.refusal(site.command(serviceText(2, 'readiness.path = "/"')))).toMatch(/\[readiness\] needs feature level 6/);
+  setLevel(site, 6);
+  expect((await site.deploy(checked(1))).services).toMatchObject([{ action: "none" }]);
+  expect(routeOf(site, "web-r1")).toBeUndefined();
+  await site.deploy(checked(2), "immediate");
+  expect(routeOf(site, "web-r2")).toEqual({ host: "web.example.com", isTls: true });
+  expect((await site.deploy(checked(2))).services).toMatchObject([{ action: "none" }]);
+  const moved = await site.deploy(checked(2).replace("web.example", "www.example"));
+  expect(moved.services).toMatchObject([{ action: "amend", changes: ["routes"] }]);
+});
+
+it("a release with an instance that stays unready does not complete, and is rolled back", async () => {
+  const site = await servingSite();
+  await site.deploy(serviceText(2, 'deployment = { hold = "30s", healthy_within = "2m" }'), "blue-green");
+  expect(site.deployment("web.2").state).toBe("holding");
+  const unready = { health: "unhealthy", message: "its readiness check failed: no database" } as const;
+  site.box("a1").reports = unready;
+  site.report("web-r2", unready);
+  await site.pass(60_000);
+  expect([site.deployment("web.2").state, site.split()]).toEqual(["holding", expect.stringContaining("web-r2 100% ×2")]);
+  await site.pass(70_000);
+  expect(site.deployment("web.2")).toMatchObject({
+    state: "rolled-back",
+    reason: expect.stringMatching(/^web-r2\.\d was not ready for 120 s: its readiness check failed: no database$/),
+  });
+});
