@@ -176,6 +176,8 @@ export const eventCatalog: ReadonlyMap<string, { readonly noun: string; readonly
   ["WorkloadScheduled", { noun: "workload", times: ["next"] }],
   ["WorkloadRunDue", { noun: "workload", times: ["dueAt", "next"] }],
   ["WorkloadRunEnded", { noun: "workload", times: [] }],
+  ["WorkloadStaged", { noun: "workload", times: [] }],
+  ["WorkloadReleased", { noun: "workload", times: ["at"] }],
   ["VolumeBound", { noun: "volume", times: [] }],
   ["VolumeUsed", { noun: "volume", times: [] }],
   ["VolumeDeletionOrdered", { noun: "volume", times: [] }],

@@ -30,6 +30,8 @@ import { samples as volumeSamples } from "@aether/core/volume/testing/samples";
 import { samples as workloadSamples } from "@aether/core/workload/testing/samples";
 import type { DomainEvent } from "@aether/core/kernel/event";
 import { expect, it } from "vitest";
+import { WorkloadDeclared, WorkloadRunDue } from "@aether/core/workload/events";
+import { specOf } from "@aether/core/workload-spec/testing/specs";
 import { commands, groups } from "../commands.ts";
 import { parseCommandLine } from "../shell/parse.ts";
 
@@ -126,6 +128,15 @@ const stories: readonly (readonly [
     "workload-unplaced:web critical",
     "aether workload show web",
     [sample("WorkloadDeclared"), sample(AuctionFailed.type, { id: "web" })],
+    sample("WorkloadStopped"),
+  ],
+  [
+    "job-overdue:web warning",
+    "aether workload show web",
+    [
+      WorkloadDeclared.of("web", { spec: specOf({ type: "job", schedule: { cron: "* * * * *", timeZone: "UTC" } }) }),
+      WorkloadRunDue.of("web", { dueAt: now, next: now + minutes(1) }),
+    ],
     sample("WorkloadStopped"),
   ],
   [

@@ -7,6 +7,7 @@ import { printable } from "../shell/printable.ts";
 import { clearScreen } from "../shell/screen.ts";
 import type { Paint } from "../shell/shell.ts";
 import { renderTable, type Column } from "../shell/table.ts";
+import { jobsTable } from "./jobs.ts";
 import { readServices, servicesNamed, withApplications } from "./targets.ts";
 import { paintState, releaseText } from "./text.ts";
 
@@ -19,7 +20,7 @@ export const run: Run = (call, shell) =>
     const table = (list: readonly ServiceShown[]): string =>
       list.length === 0
         ? "there are no applications; see: aether deploy --help\n"
-        : renderTable(columns(list, shell.paint), list, call.output === "wide", shell.columns);
+        : renderTable(columns(list, shell.paint), list, call.output === "wide", shell.columns) + jobsTable(list, shell);
     if (!call.switched("watch")) {
       const services = await read();
       shell.out(call.output === "json" ? `${JSON.stringify({ services })}\n` : table(services));

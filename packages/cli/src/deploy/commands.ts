@@ -136,7 +136,7 @@ export const deployCommands: readonly CommandSpec[] = [
   {
     path: ["apps", "remove"],
     summary: "Drain an application or a service, and stop it",
-    about: "Its routes and history go; its volumes stay.",
+    about: "Its routes and history go; its volumes stay. Jobs go with the last service.",
     examples: [{ line: "aether apps remove shop", about: "asks first" }],
     args: [{ name: "name", about: "an application or a service", completion: "app" }],
     flags: [yes, ...following],

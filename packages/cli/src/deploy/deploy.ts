@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { DeployPlan } from "@aether/core/application/shapes";
+import { declaredJob } from "@aether/core/blueprint/job";
 import { parseBlueprint, type Blueprint } from "@aether/core/blueprint/parse";
 import { declaredService } from "@aether/core/blueprint/service";
 import { decodeToml } from "@aether/core/config/toml-text";
@@ -10,7 +11,7 @@ import type { Connection } from "../context/connection.ts";
 import { readContexts } from "../context/contexts.ts";
 import { pinnedPolicy } from "../scaling/pin-model.ts";
 import type { Invocation, Run } from "../shell/command.ts";
-import { exit, usage } from "../shell/failure.ts";
+import { exit, Failure, usage } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
@@ -66,11 +67,12 @@ async function readBlueprint(call: Invocation, shell: Shell): Promise<Blueprint>
   return {
     ...parsed.ok,
     services: parsed.ok.services.map((each) => ({ ...each, workload: withAbsolutePaths(path, each.workload) })),
+    jobs: (parsed.ok.jobs ?? []).map((each) => ({ ...each, workload: withAbsolutePaths(path, each.workload) })),
   };
 }
 
 async function submit(
-  { name, tenant, services: parsed }: Blueprint,
+  { name, tenant, services: parsed, jobs: parsedJobs = [] }: Blueprint,
   connection: Connection,
   call: Invocation,
   shell: Shell,
@@ -85,10 +87,13 @@ async function submit(
       declaredService({ ...service, scaling, settings }, await pinnedSpec(service.workload, connection, shell, !dryRun)),
     );
   }
+  const jobs = [];
+  for (const job of parsedJobs) jobs.push(declaredJob(job, await pinnedSpec(job.workload, connection, shell, !dryRun)));
   const body = {
     tenant,
     stage: call.text("stage"),
     services,
+    ...(jobs.length > 0 && { jobs }),
     replace: call.switched("replace"),
     force: call.switched("force"),
     dryRun,
@@ -97,5 +102,13 @@ async function submit(
     body,
     idempotencyKey: randomUUID(),
   });
-  return written.answer as DeployPlan;
+  const plan = written.answer as DeployPlan;
+  // An older member ignores the key, and would release without the migration. The dry run that comes first finds that out.
+  if (jobs.length > 0 && plan.jobs === undefined)
+    throw new Failure(
+      exit.rejected,
+      "[[jobs]] needs feature level 6, and this cluster is below it",
+      "see: aether cluster upgrade --help",
+    );
+  return plan;
 }

@@ -96,8 +96,10 @@ async function conclude(
     ({ state }) => state === "failed" || (goal !== "back" && (state === "rolled-back" || state === "cancelled")),
   );
   if (bad[0] !== undefined) {
+    // Several may have waited for one job.
+    const isLast = (one: DeploymentShown): boolean => bad.findLast(({ reason }) => reason === one.reason) === one;
     const lines = await Promise.all(
-      bad.map(async (one) => [`${one.id} ${stateText(one)}`, ...(await lastLines(connection, one))]),
+      bad.map(async (one) => [`${one.id} ${stateText(one)}`, ...(isLast(one) ? await lastLines(connection, one) : [])]),
     );
     throw new Failure(exit.failed, lines.flat().join("\n"), `see: aether deploy show ${bad[0].id}`);
   }
@@ -117,8 +119,9 @@ async function conclude(
 
 /** Of the instance that the reason names. */
 async function lastLines(connection: Connection, { workload, reason }: DeploymentShown): Promise<readonly string[]> {
-  const { instances = [], earlier = [] } = (await orNull(readWorkload(connection.api, workload))) ?? {};
-  const named = [...instances, ...earlier].filter(({ name }) => reason.split(/[\s:;]/).includes(name));
+  const job = /^job (\S+) /.exec(reason)?.[1];
+  const { instances = [], earlier = [] } = (await orNull(readWorkload(connection.api, job ?? workload))) ?? {};
+  const named = [...instances, ...(job === undefined ? earlier : [])].filter(({ name }) => reason.split(/[\s:;]/).includes(name));
   const culprit = named.find(({ restarts }) => restarts > 0) ?? named[0];
   return culprit === undefined ? [] : await logTail(connection, culprit);
 }

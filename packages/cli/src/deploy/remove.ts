@@ -13,8 +13,17 @@ const patienceMs = 600_000;
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
     const [{ api }, name] = [connection, call.arg("name")];
-    const services = servicesNamed(await readServices(api), name).map((each) => each.name);
-    await confirmByName(shell, `this stops ${services.join(", ")} and removes the routes`, name, call.switched("yes"));
+    const all = await readServices(api);
+    const named = servicesNamed(all, name);
+    const services = named.map((each) => each.name);
+    const isWhole = all.every((each) => each.application !== named[0]?.application || named.includes(each));
+    const jobs = (isWhole ? named[0]?.jobs : undefined)?.map((job) => job.name) ?? [];
+    await confirmByName(
+      shell,
+      `this stops ${[...services, ...jobs].join(", ")} and removes the routes`,
+      name,
+      call.switched("yes"),
+    );
     for (const service of services)
       await api.call("DELETE", apiPaths.applications.remove(service), { idempotencyKey: randomUUID() });
     const state = call.switched("detach")

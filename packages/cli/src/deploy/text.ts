@@ -3,6 +3,7 @@ import type { DeploymentShown, DeploymentSummary, DeployPlan, ServiceShown, Side
 import type { Counts, Judgement } from "@aether/core/deployment/judge";
 import { isFinal } from "@aether/core/deployment/transitions";
 import type { Step } from "@aether/core/release/rollout";
+import { jobPlanLine } from "./jobs.ts";
 import { counted } from "../shell/counted.ts";
 import { momentText } from "../shell/moment.ts";
 import { printable } from "../shell/printable.ts";
@@ -38,7 +39,7 @@ export function stateText({ state, split, step, steps, reason, waitsFor }: Deplo
   const place = steps.length === 1 ? "" : ` (step ${step} of ${steps.length})`;
   const why = reason === "" ? "" : `: ${printable(reason)}`;
   const texts = {
-    queued: "is queued",
+    queued: `is queued${why}`,
     preparing: `is preparing${place}${why}`,
     shifting: `is shifting to ${percent(split)}${place}`,
     observing: `is observing ${percent(split)}${place}`,
@@ -106,7 +107,7 @@ export const countsText = ({ stable, candidate }: Judgement): string =>
     .map(([name, { requests, errors, slow }]) => `${name}: ${requests} requests, ${errors} errors, ${slow} slow`)
     .join("; ");
 
-export function planLines({ services, replaced }: DeployPlan, isDry: boolean): readonly string[] {
+export function planLines({ services, replaced, jobs = [] }: DeployPlan, isDry: boolean): readonly string[] {
   const is = isDry ? "would be" : "is";
   const lines = services.map(
     ({ name, action, deployment, changes, total, totalBefore, rollout: { strategy, steps, holdMs } }) => {
@@ -124,7 +125,7 @@ export function planLines({ services, replaced }: DeployPlan, isDry: boolean): r
       }[action];
     },
   );
-  return [...replaced.map((id) => `${id} ${is} rolled back`), ...lines];
+  return [...replaced.map((id) => `${id} ${is} rolled back`), ...lines, ...jobs.map((job) => jobPlanLine(job, is))];
 }
 
 /** During a deployment the instances of both releases add up to more than the total. */

@@ -35,6 +35,8 @@ const volumeColumns: readonly Column<WorkloadShown["volumes"][number]>[] = [
   { title: "SIZE", cell: ({ sizeBytes }) => bytesText(sizeBytes), right: true },
 ];
 
+const overdueText = ", overdue: the run before has not ended";
+
 function render(workload: WorkloadShown, shell: Shell, wide: boolean): string {
   const { name, state, ready, desired, waiting, nextRunAt, instances, earlier, volumes } = workload;
   const unenforced = [...new Set(instances.flatMap((instance) => instance.unenforced))];
@@ -43,7 +45,7 @@ function render(workload: WorkloadShown, shell: Shell, wide: boolean): string {
     state: workload.type === "job" || desired === 0 ? state : `${state}, ${ready} of ${desired} ready`,
     ...(waiting && { waiting: reasonsText(waiting), retry: waiting.retry }),
     "last run": state === "scheduled" ? (workload.outcome ?? "") : "",
-    "next run": nextRunAt === null ? "" : momentText(nextRunAt),
+    "next run": nextRunAt === null ? "" : momentText(nextRunAt) + (workload.overdueSince === undefined ? "" : overdueText),
     revision: String(workload.revision),
     ...specFacts(workload.spec),
   });

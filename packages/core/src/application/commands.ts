@@ -2,6 +2,7 @@ import * as Schema from "effect/Schema";
 import { servicesMax } from "../deployment/events.ts";
 import { defineCommand } from "../kernel/define.ts";
 import { listOf, text } from "../kernel/fields.ts";
+import { DeclaredJob, jobsMax } from "../release/job.ts";
 import { DeclaredService, ReleaseNumber, ServiceName, Total } from "../release/release.ts";
 import { Name } from "../workload-spec/spec.ts";
 
@@ -12,6 +13,8 @@ export const deployFields = {
   tenant: optional(Name),
   stage: optional(Name),
   services: listOf(DeclaredService, servicesMax).check(Schema.isMinLength(1)),
+  /** Feature level 6. Jobs of the application that are not among them are removed. */
+  jobs: optional(listOf(DeclaredJob, jobsMax)),
   /** Rolls back the application's deployments that are under way. */
   replace: optional(Schema.Boolean),
   /** Releases also what has not changed. */

@@ -23,6 +23,7 @@ import { jsonBytes } from "../workload-spec/rules.ts";
 import { workloads } from "../workload/state.ts";
 import { DeployApplication } from "./commands.ts";
 import { ServiceDeclared, ServiceReleased, ServiceScaled } from "./events.ts";
+import { admitJobs, changesJobs, jobChangesOf, plannedJob } from "./job-changes.ts";
 import { numbered } from "./plan.ts";
 import { hasSize, sizeAfter, stableSizing } from "./resizing.ts";
 import { handoverHint, tlsWarnings } from "./route-advice.ts";
@@ -52,11 +53,15 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
     tenant === undefined ? given : { ...given, tenant, services: given.services.map((each) => ofTenant(each, tenant)) };
   const command = actorRefusal(world, context) ?? applicationRefusal(world, context, own) ?? deployUnderPolicies(world, own);
   if ("rejected" in command) return command;
+  const jobs = admitJobs(world, context.actor, command);
+  if ("rejected" in jobs) return jobs;
 
   const members = world.by(services, "application", command.id);
   const open = members.flatMap(({ id }) => deploymentsOf(world, id, "open").filter(({ row }) => isForward(row.state)));
   const going = command.services.map((declared) => changeOf(world, declared, command.force, open));
-  const isOvertaken = open.length > 0 && going.some(({ action }) => action === "release" || action === "amend");
+  const isOvertaken =
+    open.length > 0 &&
+    (going.some(({ action }) => action === "release" || action === "amend") || changesJobs(world, command, jobs));
   if (isOvertaken && command.replace !== true)
     return reject(
       "conflict",
@@ -72,6 +77,15 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
   }
 
   const replaced = isOvertaken ? open : [];
+  const released = new Map(
+    changes.flatMap(({ declared: { name }, action, release }) =>
+      action === "release" ? [[name, deploymentId(name, release.number)]] : [],
+    ),
+  );
+  const jobChanges =
+    open.length > 0 && !isOvertaken
+      ? jobs.map(({ name, spec }) => ({ planned: plannedJob(name, spec, "none", []), events: [] }))
+      : jobChangesOf(world, command, jobs, released, context.at);
   const answer: DeployPlan = {
     services: changes.map(({ declared, row, action, release, rollout }) => ({
       name: declared.name,
@@ -82,6 +96,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
       totalBefore: row === undefined ? null : stableSizing(row).total,
       rollout,
     })),
+    ...(jobChanges.length > 0 && { jobs: jobChanges.map(({ planned }) => planned) }),
     replaced: replaced.map(({ id }) => id),
     missing: members.map(({ id }) => id).filter((id) => command.services.every(({ name }) => name !== id)),
     warnings: [...new Set(command.services.flatMap(({ content }) => tlsWarnings(world, content)))],
@@ -89,6 +104,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
   const events = [
     ...replaced.flatMap((each) => abort(each, "replaced by a newer release")),
     ...changes.flatMap((change) => eventsOf(command, change, changes)),
+    ...jobChanges.flatMap((change) => change.events),
   ];
   return { events: command.dryRun === true ? [] : events, answer };
 });
@@ -163,13 +179,14 @@ function changedFields(from: Release, to: Release): readonly string[] {
 function applicationRefusal(
   world: World,
   { actor }: DecideContext,
-  { id, tenant, stage, services: declared }: Deploy,
+  { id, tenant, stage, services: declared, jobs = [] }: Deploy,
 ): Rejection | null {
   if (!sees(actor, tenant))
     return reject("forbidden", `you may deploy only for tenant ${tenantOf(actor)}`, "leave the tenant out of the blueprint");
   const names = new Set(declared.map(({ name }) => name));
   if (names.size < declared.length) return reject("invalid", "two services have the same name", "give each its own");
-  if (jsonBytes(declared) > blueprintBytesMax)
+  // A job's spec may stand in two events.
+  if (jsonBytes(declared) + 2 * jsonBytes(jobs) > blueprintBytesMax)
     return reject("too_large", `a blueprint has at most ${blueprintBytesMax / 1024} KiB`, "move large files into an artifact");
   const members = world.by(services, "application", id);
   const row = members[0]?.row;
@@ -224,6 +241,7 @@ function serviceRefusal(
     (content.spec.type !== "service" || content.spec.tenant !== tenant
       ? "its spec must be of a service of the application's tenant"
       : undefined) ??
+    ((content.spec.application ?? content.spec.before) === undefined ? undefined : "only a job has application and before") ??
     ((settings.minAvailable ?? 0) > settings.instances ? "min_available is above instances" : undefined) ??
     (content.routes.length > 0 && content.spec.template.ports.length === 0 ? "it has routes, but no port" : undefined) ??
     (why !== undefined && (!content.inPlace || settings.rollout.steps.length > 1)

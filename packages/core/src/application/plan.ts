@@ -16,6 +16,8 @@ import { routings } from "../routing/state.ts";
 import { planOf } from "../scheduler/plan.ts";
 import { workloads } from "../workload/state.ts";
 import { ServiceRemoved, ServiceRestoreBegun } from "./events.ts";
+import { jobGateOf } from "./job-gate.ts";
+import { jobEventsOf } from "./jobs.ts";
 import { progressOf } from "./progress.ts";
 import { sizeReturned } from "./resizing.ts";
 import { sidesOf } from "./sides.ts";
@@ -54,10 +56,10 @@ export function planService(world: World, service: Service, now: number): Servic
   const { events: routed, fault: routesFault } = routingEventsOf(world, service, routingOf(world, service, sides, leaving));
   const next =
     deployment === undefined
-      ? betweenDeployments(world, service)
+      ? betweenDeployments(world, service, now, isDue)
       : progressOf({ world, now, service, sides, deployment, isRouted: routed.length === 0, routesFault, isDue });
   const sized = [...sizeReturned(world, service), ...workloadEventsOf(world, service, sides.running)];
-  return { events: [...routed, ...takeDowns, ...sized, ...next], againAt };
+  return { events: [...routed, ...takeDowns, ...sized, ...jobEventsOf(world, service.row), ...next], againAt };
 }
 
 function routingEventsOf(
@@ -79,7 +81,8 @@ function routingEventsOf(
   return { events: kept === undefined || "rejected" in kept ? [] : kept.events, fault: set.message };
 }
 
-function betweenDeployments(world: World, { id, row }: Service): readonly DomainEvent[] {
+function betweenDeployments(world: World, service: Service, now: number, isDue: (at: number) => boolean): readonly DomainEvent[] {
+  const { id, row } = service;
   const all = deploymentsOf(world, id);
   const queued = all.find((each) => !isFinal(each.row.state));
   if (queued !== undefined) {
@@ -89,6 +92,10 @@ function betweenDeployments(world: World, { id, row }: Service): readonly Domain
           reason: row.removing ? "the service is being removed" : "a backup was restored",
         }),
       ];
+    const gate = jobGateOf(world, service, queued, now);
+    if (gate !== undefined && "failure" in gate) return [advance(queued, "cancelled", "cancelled", { reason: gate.failure })];
+    isDue(gate?.until ?? Infinity);
+    if (gate !== undefined) return gate.events ?? [];
     return [advance(queued, "started", "preparing", row.stable === null ? {} : { from: row.stable.number })];
   }
   const forget = (kept: number) => all.slice(kept).map((each) => DeploymentForgotten.of(each.id, {}));

@@ -12,6 +12,7 @@ import { specRefusal } from "../tenant/policy.ts";
 import * as commands from "./commands.ts";
 import { releaseRefusal } from "./deploy-rule.ts";
 import { ServiceRemovalOrdered, ServiceScaled } from "./events.ts";
+import { revertJobs } from "./job-changes.ts";
 import { numbered, planService } from "./plan.ts";
 import { hasSize } from "./resizing.ts";
 import { services, visibleService, type Service } from "./state.ts";
@@ -59,12 +60,11 @@ export const serviceRules = [
       const release = numbered(world, id, earlier);
       const deployment = deploymentId(id, release.number);
       const request = { cause: "rollback", release, rollout: fastRollout(row.settings.rollout), together: [] } as const;
-      return (
-        releaseRefusal(world, context, id, release) ?? {
-          events: [DeploymentRequested.of(deployment, request)],
-          answer: { deployment },
-        }
-      );
+      const jobs =
+        releaseRefusal(world, context, id, release) ?? revertJobs(world, context.actor, { id, row }, deployment, context.at);
+      return "rejected" in jobs
+        ? jobs
+        : { events: [DeploymentRequested.of(deployment, request), ...jobs], answer: { deployment } };
     }),
   ),
   commands.RemoveService.decidedBy((world, { id }, context) => {

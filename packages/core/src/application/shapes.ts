@@ -10,6 +10,28 @@ import { Route } from "../routing/spec.ts";
 const [Text, Texts] = [Schema.String, Schema.Array(Schema.String)];
 const maybe = Schema.NullOr;
 
+const job = { name: Text, schedule: maybe(Text), before: Texts };
+
+const JobPlanned = Schema.Struct({
+  ...job,
+  /** `run`: once, before its deployments begin. The others take effect when all of its deployments have become stable. */
+  action: Schema.Literals(["run", "add", "update", "remove", "none"]),
+  deployments: Texts,
+});
+export type JobPlanned = typeof JobPlanned.Type;
+
+const JobShown = Schema.Struct({
+  ...job,
+  /** That of its workload. */
+  state: Text,
+  outcome: maybe(Text),
+  nextRunAt: maybe(Count),
+  overdueSince: maybe(Count),
+  /** Deployments under way that bring a change of it. */
+  changesWith: Texts,
+});
+export type JobShown = typeof JobShown.Type;
+
 export const DeployPlan = Schema.Struct({
   services: Schema.Array(
     Schema.Struct({
@@ -25,6 +47,8 @@ export const DeployPlan = Schema.Struct({
       rollout: Rollout,
     }),
   ),
+  /** Absent if there are none. */
+  jobs: Schema.optionalKey(Schema.Array(JobPlanned)),
   /** Deployments that are rolled back for it. */
   replaced: Texts,
   /** Services of the application that the blueprint lacks. They run on. */
@@ -114,6 +138,8 @@ export const ServiceShown = named(
     /** Its routes as they are reached through the first entrance. */
     addresses: Texts,
     sides: Schema.Array(SideShown),
+    /** Of its application. Absent if there are none. */
+    jobs: Schema.optionalKey(Schema.Array(JobShown)),
     /** The newest. */
     deployment: maybe(DeploymentSummary),
   }),

@@ -6,7 +6,11 @@ import { workloadName } from "../release/release.ts";
 import { whole } from "../release/rollout.ts";
 import { addressesOf } from "./addresses.ts";
 import { deadlineOf, hindranceOf, preparationText } from "./health.ts";
-import type { DeploymentShown, DeploymentSummary, ServiceShown, SideShown } from "./shapes.ts";
+import { summaryOf } from "../scheduler/show.ts";
+import type { Workload } from "../scheduler/instances.ts";
+import { jobGateOf } from "./job-gate.ts";
+import { jobsOf } from "./jobs.ts";
+import type { DeploymentShown, DeploymentSummary, JobShown, ServiceShown, SideShown } from "./shapes.ts";
 import { sidesOf, type Side, type Sides } from "./sides.ts";
 import type { Service } from "./state.ts";
 import { stageEnd } from "./verdict-rules.ts";
@@ -17,6 +21,7 @@ export function showService(world: World, service: Service, now: number): Servic
   const [newest] = deploymentsOf(world, service.id);
   const short = sides.running.find(({ ready, size }) => ready.length < size);
   const routes = sides.running[0]?.release.routes ?? [];
+  const jobs = jobsOf(world, service.row).map((job) => showJob(world, job, now));
   const isDeploying = deploymentsOf(world, service.id, "open").length > 0;
   return {
     name: service.id,
@@ -43,8 +48,16 @@ export function showService(world: World, service: Service, now: number): Servic
     routes,
     addresses: addressesOf(world, routes),
     sides: sides.running.map((side) => showSide(side, sides)),
+    ...(jobs.length > 0 && { jobs }),
     deployment: newest === undefined ? null : summarise(service, newest),
   };
+}
+
+function showJob(world: World, job: Workload, now: number): JobShown {
+  const { name, state, outcome, nextRunAt, overdueSince = null } = summaryOf(world, job, now);
+  const { schedule, before = [] } = job.row.spec;
+  const changesWith = job.row.staged?.deployments ?? [];
+  return { name, schedule: schedule?.cron ?? null, before, state, outcome, nextRunAt, overdueSince, changesWith };
 }
 
 export function summarise(service: Service, { id, row }: Deployment): DeploymentSummary {
@@ -78,9 +91,11 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
   const { state, timeline } = deployment.row;
   const sides = sidesOf(world, service);
   const { stable, candidate } = sides.deployment?.id === deployment.id && state !== "draining" ? sides : {};
+  const gate = state === "queued" ? jobGateOf(world, service, deployment, now) : undefined;
   const isHindered = state === "preparing" && candidate !== undefined && hindranceOf(world, candidate, now) !== undefined;
   return {
     ...summarise(service, deployment),
+    ...(gate !== undefined && "waitsFor" in gate && { reason: `it waits for ${gate.waitsFor}` }),
     ...(state === "preparing" && candidate !== undefined && { reason: preparationText(world, candidate, now) }),
     stable: stable === undefined ? null : showSide(stable, sides),
     candidate: candidate === undefined ? null : showSide(candidate, sides),

@@ -65,7 +65,8 @@ class Translator {
 
   #deployment({ schema_required: schema, ...table }: Table): Table {
     const path = ["deployment"];
-    if (schema !== undefined) this.warnings.push("schema_required has no effect: run migrations as a job before you deploy");
+    if (schema !== undefined)
+      this.warnings.push("schema_required has no effect: write the migration below [[jobs]], with before");
     this.#move(table, path, "max_latency_ms", "max_latency", timeIn(1));
     this.#move(table, path, "drain_timeout_ms", "drain_timeout", timeIn(1));
     const { canary } = table;

@@ -3,10 +3,12 @@ import type { ConfigError } from "../config/cluster-file.ts";
 import { KeyTooLarge, scanPositions, type Path, type Positions } from "../config/positions.ts";
 import { parseTomlText } from "../config/toml-text.ts";
 import { servicesMax } from "../deployment/events.ts";
+import { jobsMax } from "../release/job.ts";
 import type { Strategy } from "../release/rollout.ts";
 import { routeText } from "../routing/spec.ts";
 import { Reader, type Surroundings } from "../workload-file/reader.ts";
 import { sectionsByName, topKeys } from "../workload-file/schema.ts";
+import { readJobs, type ParsedJob } from "./job.ts";
 import { translate } from "./original-form.ts";
 import { readScaling } from "./scaling.ts";
 import { applicationKeys } from "./schema.ts";
@@ -18,6 +20,7 @@ export interface Blueprint {
   readonly name: string;
   readonly tenant: string | undefined;
   readonly services: readonly ParsedService[];
+  readonly jobs?: readonly ParsedJob[];
   readonly warnings: readonly string[];
 }
 
@@ -54,9 +57,10 @@ function parseTree(written: Table, positions: Positions, around: Surroundings, {
 
   /** A service's variable may be the application's, and any key may be the stage's. */
   const placeOf = (path: Path): Path => {
-    const paths = path[0] === "services" && path[2] === "environment" ? [path, path.slice(2)] : [path];
+    const isListed = path[0] === "services" || path[0] === "jobs";
+    const paths = isListed && path[2] === "environment" ? [path, path.slice(2)] : [path];
     const places = paths.flatMap((each) => [
-      ...(each.length > 2 || each[0] !== "services" ? [staged.placeOf(each)] : []),
+      ...(each.length > 2 || each[0] !== path[0] || !isListed ? [staged.placeOf(each)] : []),
       translated.placeOf(each),
     ]);
     return places.find((place) => place !== undefined && positions.has(place)) ?? translated.placeOf(path);
@@ -83,7 +87,7 @@ function readBlueprint(
   around: Surroundings,
   strategy: Strategy | undefined,
 ): Omit<Blueprint, "warnings"> {
-  const others = ["services", "deployment", "scaling", "environment", "stages"];
+  const others = ["services", "jobs", "deployment", "scaling", "environment", "stages"];
   const strays = Object.keys(tree).filter(
     (key) =>
       (Object.hasOwn(topKeys, key) || sectionsByName.has(key)) && !Object.hasOwn(applicationKeys, key) && !others.includes(key),
@@ -116,5 +120,6 @@ function readBlueprint(
     for (const [place, route] of content.routes.entries())
       once(`the route ${routeText(route)}`, ["services", at, "routes", place]);
   }
-  return { name, tenant, services };
+  const jobs = readJobs(reader, readList(reader, tree["jobs"], ["jobs"], "[[jobs]]", jobsMax), services, shared);
+  return { name, tenant, services, ...(jobs.length > 0 && { jobs }) };
 }

@@ -1,9 +1,10 @@
 /** Renders the tables of docs/blueprint-toml.md, which follow its written introduction. */
+import { jobsMax } from "../release/job.ts";
 import { routesMax } from "../release/release.ts";
 import { servicesMax } from "../deployment/events.ts";
 import { table } from "../workload-file/reference.ts";
 import { scalingKeys } from "./scaling.ts";
-import { applicationKeys, deploymentKeys, foreignKeys, routeKeys, serviceKeys, stepKeys } from "./schema.ts";
+import { applicationKeys, deploymentKeys, foreignKeys, jobKeys, routeKeys, serviceKeys, stepKeys } from "./schema.ts";
 
 export const generatedMark = "<!-- The rest is generated from packages/core/src/blueprint/schema.ts. -->";
 
@@ -13,7 +14,11 @@ const foreign = Object.keys(foreignKeys)
 
 export const renderKeys = (): string =>
   [
-    table("The application", "These keys stand at the top. `[environment]` holds variables for all services.", applicationKeys),
+    table(
+      "The application",
+      "These keys stand at the top. `[environment]` holds variables for all services and jobs.",
+      applicationKeys,
+    ),
     table(
       "[[services]]",
       `At most ${servicesMax}. A service also takes every key and table of a [workload file](workload-toml.md) except ${foreign}.`,
@@ -23,6 +28,12 @@ export const renderKeys = (): string =>
       "[[services.routes]]",
       `Requests that the [entrances](entrances.md) send to the service's first port. At most ${routesMax}.`,
       routeKeys,
+    ),
+    table(
+      "[[jobs]]",
+      `At most ${jobsMax} [jobs](applications.md#jobs). A job also takes every key and table of a [workload file](workload-toml.md) ` +
+        "except `tenant`, such as `schedule` and `timeout`.",
+      jobKeys,
     ),
     table("[deployment]", "For all services. `[services.deployment]` overrides its keys for one.", deploymentKeys),
     table(

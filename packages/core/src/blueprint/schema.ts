@@ -1,5 +1,6 @@
 /** The keys that a blueprint adds to those of a workload file. The parser, its errors and docs/blueprint-toml.md all come from here. */
 import * as Schema from "effect/Schema";
+import { servicesMax } from "../deployment/events.ts";
 import { matching } from "../kernel/fields.ts";
 import { ServiceName, totalMax, Version } from "../release/release.ts";
 import { Match, Strategy } from "../release/rollout.ts";
@@ -61,11 +62,21 @@ export const serviceKeys = {
   ),
 };
 
+export const jobKeys = {
+  name: key(is.name, '"migrate"', null, "Unique in the cluster: the name of its workload."),
+  before: key(
+    is.names(ServiceName, servicesMax),
+    '["api"]',
+    "it has a `schedule`",
+    "It runs once before each new release of these services starts. Its failure stops the release.",
+  ),
+};
+
 /** Keys of a workload file that a service does not have, with what to do instead. */
 export const foreignKeys: Readonly<Record<string, string>> = {
   replicas: "write instances",
-  type: "a service keeps running; run daemons and jobs with: aether run FILE",
-  schedule: "run a scheduled job with: aether run FILE",
+  type: "a service keeps running; write jobs below [[jobs]], and run daemons with: aether run FILE",
+  schedule: "write a scheduled job below [[jobs]]",
   time_zone: "for the program's own time zone, set TZ in its environment",
   tenant: "move it to the top of the file",
 };

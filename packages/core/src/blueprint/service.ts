@@ -129,13 +129,14 @@ function withDefaults(table: Table, hasRoutes: boolean, environment: unknown): T
   return Object.fromEntries(Object.entries(filled).filter(([, value]) => value !== undefined));
 }
 
-function readWorkload(reader: Reader, table: Table, path: Path, around: Surroundings): ParsedWorkload {
+/** `path` begins with the name of its list. */
+export function readWorkload(reader: Reader, table: Table, path: Path, around: Surroundings): ParsedWorkload {
   const { workload, faults } = readWorkloadTree(table, around, "service");
   const reworded = (text: string): string =>
     text
-      .replace(/the top of the file, above the first \[section\]$/, "just below [[services]]")
+      .replace(/the top of the file, above the first \[section\]$/, `just below [[${path[0]}]]`)
       .replaceAll("workload file", "blueprint")
-      .replaceAll(/\[(\w+)\]/g, (header, name: string) => (sectionsByName.has(name) ? `[services.${name}]` : header));
+      .replaceAll(/\[(\w+)\]/g, (header, name: string) => (sectionsByName.has(name) ? `[${path[0]}.${name}]` : header));
   for (const { path: inner, message, hint } of faults) reader.fault([...path, ...inner], reworded(message), reworded(hint));
   return workload;
 }

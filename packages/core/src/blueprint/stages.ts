@@ -24,30 +24,36 @@ export function applyStage({ stages = {}, ...tree }: Table, stage: string | unde
     const hint = known.length === 0 ? `add [stages.${stage}], or leave --stage out` : `it has ${known.join(", ")}`;
     return without({ path: ["stages"], message: `the blueprint has no stage ${stage}`, hint });
   }
-  const { services: overrides = {}, ...rest } = chosen;
+  const { services: _services, jobs: _jobs, ...rest } = chosen;
   const path = ["stages", stage];
-  if (!isTable(overrides) || !Object.values(overrides).every(isTable)) {
-    const hint = `write [stages.${stage}.services.NAME] for each service`;
-    return without({ path: [...path, "services"], message: "a stage's services must be tables", hint });
+  const staged = laid(tree, rest) as Table;
+  const faults: SpecFault[] = [];
+  const namesByList = new Map<unknown, readonly string[]>();
+  for (const [list, noun] of Object.entries({ services: "service", jobs: "job" })) {
+    const overrides = chosen[list] ?? {};
+    if (!isTable(overrides) || !Object.values(overrides).every(isTable)) {
+      const hint = `write [stages.${stage}.${list}.NAME] for each ${noun}`;
+      return without({ path: [...path, list], message: `a stage's ${list} must be tables`, hint });
+    }
+    const entries: readonly unknown[] = Array.isArray(tree[list]) ? tree[list] : [];
+    const names = entries.map((each) => (isTable(each) && typeof each["name"] === "string" ? each["name"] : ""));
+    namesByList.set(list, names);
+    for (const name of Object.keys(overrides).filter((each) => !names.includes(each))) {
+      const hint =
+        names.length === 0 ? `add it below [[${list}]]` : `did you mean ${nearest(name, names) ?? names.join(" or ")}?`;
+      faults.push({ path: [...path, list, name], message: `there is no ${noun} ${name}`, hint });
+    }
+    if (entries.length > 0)
+      staged[list] = entries.map((each, at) =>
+        Object.hasOwn(overrides, names[at] ?? "") ? laid(each, overrides[names[at] ?? ""]) : each,
+      );
   }
-  const services: readonly unknown[] = Array.isArray(tree["services"]) ? tree["services"] : [];
-  const names = services.map((each) => (isTable(each) && typeof each["name"] === "string" ? each["name"] : ""));
-  const faults = Object.keys(overrides)
-    .filter((name) => !names.includes(name))
-    .map((name) => ({
-      path: [...path, "services", name],
-      message: `there is no service ${name}`,
-      hint: `did you mean ${nearest(name, names) ?? names.join(" or ")}?`,
-    }));
-  const staged = services.map((each, at) =>
-    Object.hasOwn(overrides, names[at] ?? "") ? laid(each, overrides[names[at] ?? ""]) : each,
-  );
   return {
-    tree: { ...(laid(tree, rest) as Table), ...(staged.length > 0 && { services: staged }) },
+    tree: staged,
     faults,
     placeOf: ([first = "", at, ...inner]) =>
-      first === "services" && typeof at === "number"
-        ? [...path, first, names[at] ?? "", ...inner]
+      namesByList.has(first) && typeof at === "number"
+        ? [...path, first, namesByList.get(first)?.[at] ?? "", ...inner]
         : [...path, first, ...(at === undefined ? [] : [at]), ...inner],
   };
 }

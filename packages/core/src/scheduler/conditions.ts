@@ -3,7 +3,7 @@ import type { Condition } from "../kernel/condition.ts";
 import type { World } from "../kernel/world.ts";
 import { isActive, isUnready, placements, workloadOf, type Placement } from "../placement/state.ts";
 import { volumes, type VolumeRow } from "../volume/state.ts";
-import { wantsInstances, workloads, type WorkloadRow } from "../workload/state.ts";
+import { overdueSince, wantsInstances, workloads, type WorkloadRow } from "../workload/state.ts";
 import { presenceOf } from "./eligibility.ts";
 import { isReady } from "./instances.ts";
 import { promotionRefusal } from "./replicas.ts";
@@ -86,6 +86,21 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
         next: show(name),
         severity: isDown ? "critical" : "warning",
       };
+    },
+  },
+  {
+    name: "job-overdue",
+    about: "a scheduled job's due time has passed, and its run before has not ended",
+    severity: "warning",
+    forMs: 60_000,
+    recheckMs: 15_000,
+    check(row, name, _world, now) {
+      // Between two runs that follow at once there is a moment without one.
+      if (row.wanted === "running" && !wantsInstances(row) && row.nextRunAt !== null && row.nextRunAt < now) return "unknown";
+      if (overdueSince(row, now) === undefined) return null;
+      const hint =
+        row.spec.template.timeoutMs === undefined ? "to see the run (a timeout in its file would end it)" : "to see the run";
+      return { summary: `job ${name} is overdue: its run before has not ended`, next: { ...show(name), when: hint } };
     },
   },
   {

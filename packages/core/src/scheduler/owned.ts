@@ -4,6 +4,7 @@ import type { Identity } from "../kernel/event.ts";
 import { sees } from "../kernel/tenancy.ts";
 import type { Stored, World } from "../kernel/world.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
+import { isRemoved } from "../workload/transitions.ts";
 import { RemoveWorkload, RestartWorkload } from "../workload/commands.ts";
 import { workloads } from "../workload/state.ts";
 import type { Workload } from "./instances.ts";
@@ -16,8 +17,21 @@ const serviceNamed = (world: World, name: string): Owner | undefined => world.ge
 export const ownerOf = (world: World, { row: { spec } }: Workload): Owner | undefined =>
   spec.service === undefined ? undefined : serviceNamed(world, spec.service);
 
+/** A job that has left its blueprint, or outlived its application, is an ordinary workload. */
+function applicationOf(world: World, { row: { spec, wanted } }: Workload): Owner | undefined {
+  if (spec.application === undefined || isRemoved(wanted)) return undefined;
+  const [owner] = world.by<Owner["row"]>("app-service", "application", spec.application);
+  return owner?.row.tenant === (spec.tenant ?? null) ? owner : undefined;
+}
+
 /** The service would undo any other command at once. */
 export function ownerRefusal(world: World, workload: Workload, command: string): Rejection | null {
+  if (command === RemoveWorkload.type && applicationOf(world, workload) !== undefined)
+    return reject(
+      "conflict",
+      `job ${workload.id} belongs to the application ${workload.row.spec.application}`,
+      `take it out of the blueprint, then: aether deploy FILE; to pause it: aether workload stop ${workload.id}`,
+    );
   const owner = ownerOf(world, workload);
   const isHarmless = command === RestartWorkload.type || (command === RemoveWorkload.type && workload.row.wanted === "removed");
   if (owner === undefined || isHarmless) return null;
@@ -29,8 +43,10 @@ export function ownerRefusal(world: World, workload: Workload, command: string):
 export function claimRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
   if (spec.service !== undefined)
     return reject("invalid", "only a deployment makes a workload of a service", "leave service out of the spec");
+  if ((spec.application ?? spec.before) !== undefined)
+    return reject("invalid", "only a deployment makes a job of an application", "leave application and before out of the spec");
   const workload = world.get(workloads, id);
-  const owner = (workload && ownerOf(world, workload)) ?? serviceNamed(world, id);
+  const owner = (workload && (ownerOf(world, workload) ?? applicationOf(world, workload))) ?? serviceNamed(world, id);
   if (owner === undefined) return null;
   if (!sees(actor, owner.row.tenant)) return reject("conflict", `the name ${id} is taken`, "choose another with --name");
   return reject(

@@ -81,6 +81,8 @@ const summary = {
   /** Of a job's last run; null until that has ended. */
   outcome: Schema.NullOr(Schema.Literals(["succeeded", "failed"])),
   nextRunAt: Schema.NullOr(Count),
+  /** A due time that has passed while the run before has not ended. */
+  overdueSince: Schema.optionalKey(Count),
   /** When an operator last changed it. */
   since: Count,
   waiting: Schema.NullOr(Waiting),

@@ -7,7 +7,7 @@ import type { World } from "../kernel/world.ts";
 import type { StopReason } from "../placement/events.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
 import { volumes } from "../volume/state.ts";
-import { templateAt, wantsInstances, workloads } from "../workload/state.ts";
+import { overdueSince, templateAt, wantsInstances, workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { presenceOf } from "./eligibility.ts";
 import { isReady, type Workload } from "./instances.ts";
@@ -42,6 +42,7 @@ export function summaryOf(world: World, workload: Workload, now: number, plan = 
   const current = currentOf(plan);
   const first = current.find((each) => isReady(world, each)) ?? current[0];
   const waiting = waitingOf(world, workload, plan, now);
+  const overdue = overdueSince(workload.row, now);
   return {
     name: workload.id,
     state: waiting === null ? stateOf(world, workload, plan) : "waiting",
@@ -57,6 +58,7 @@ export function summaryOf(world: World, workload: Workload, now: number, plan = 
     run,
     outcome,
     nextRunAt,
+    ...(overdue !== undefined && { overdueSince: overdue }),
     since,
     waiting,
   };

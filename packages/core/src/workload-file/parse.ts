@@ -140,6 +140,7 @@ function checkSpec({ file, sources }: ParsedWorkload, reader: Reader): void {
 /** Fields of the stored spec that the file calls otherwise. */
 const keysOfFields: Readonly<Record<string, Path>> = {
   "schedule.timeZone": ["time_zone"],
+  timeoutMs: ["timeout"],
   onSecretChange: ["on_secret_change"],
   "stop.graceMs": ["stop", "grace"],
   "restart.delayMaxMs": ["restart", "max_delay"],

@@ -69,6 +69,7 @@ export const runKeys = {
     "When a job runs, in cron's form. Of six fields the first is seconds.",
   ),
   time_zone: key(is.textOf(64), '"Europe/Berlin"', "UTC", "The schedule's time zone, by its IANA name."),
+  timeout: key(is.duration(1_000, 14 * 86_400_000), '"30m"', "none", "A job's run is then stopped, and has failed."),
   singleton: key(is.truth, "true", "`false`", "Never placed twice. Its agent stops it when it is cut off."),
   stay: key(is.truth, "true", "`false`", "Never moves, and runs without members: see [edge sites](edge-sites.md)."),
   uses: key(

@@ -99,6 +99,7 @@ function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Templat
       delayMaxMs: restart.max_delay ?? Math.max(60_000, restart.delay ?? 0),
     },
     stop: { signal: stop.signal ?? "SIGTERM", graceMs: stop.grace ?? (singleton && !stay ? 8_000 : usual.stopMs) },
+    ...given({ timeoutMs: file.timeout }),
     singleton,
     ...(stay && { stay }),
     ...((file.uses ?? []).length > 0 && { uses: [...new Set(file.uses)] }),

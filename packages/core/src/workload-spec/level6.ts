@@ -11,12 +11,14 @@ const templateKeys: Keys<Template> = {
   "${ports:…}, ${volumes:…}, ${instance:…} or ${services:…}": ({ references }) => references !== undefined,
   "[readiness]": ({ readiness }) => readiness !== undefined,
   "a check with headers": ({ health }) => health?.headers !== undefined,
+  timeout: ({ timeoutMs }) => timeoutMs !== undefined,
 };
 
 /** Those that only members read. */
 const specKeys: Keys<WorkloadSpec> = {
   // Nobody asked for this default, so an older agent may run the release, and checks it as it always did.
   checkRoute: ({ template }) => template.checkRoute !== undefined,
+  "[[jobs]]": ({ application }) => application !== undefined,
 };
 
 const used = <T>(keys: Keys<T>, value: T): readonly string[] => Object.keys(keys).filter((key) => keys[key]?.(value));

@@ -43,6 +43,12 @@ function* typeFaults({ type, schedule, template, onSecretChange }: WorkloadSpec)
     yield fault(["onSecretChange"], "a machine cannot be signalled", 'write "restart" or "none"');
   if (type === "job" && template.restart.when === "always")
     yield fault(["template", "restart", "when"], "a job that always restarts never ends", 'write "on-failure" or "never"');
+  if (type !== "job" && template.timeoutMs !== undefined)
+    yield fault(
+      ["template", "timeoutMs"],
+      `a ${type} has no time limit`,
+      'write type = "job"; the timeout of a check belongs in [health]',
+    );
   if (schedule === undefined) return;
   if (type !== "job") yield fault(["schedule"], `a ${type} has no schedule`, 'write type = "job"');
   if (nextDueTime({ cron: "* * * * *", timeZone: schedule.timeZone }, 0) === null)

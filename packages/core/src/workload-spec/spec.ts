@@ -135,6 +135,8 @@ export const Template = Schema.Struct({
   /** Set by the cluster: the route that HTTP checks imitate (release/check-route.ts). Feature level 6. */
   checkRoute: optional(Schema.Struct({ host: matching(/^[a-z0-9.-]{1,253}$/, "a DNS name"), isTls: Schema.Boolean })),
   restart: Restart,
+  /** A job's run fails this long after its first start. Feature level 6. */
+  timeoutMs: optional(between(1_000, 14 * dayMs)),
   stop: Schema.Struct({
     signal: Schema.Literals(["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGKILL"]),
     graceMs: between(0, 3_600_000),
@@ -183,6 +185,10 @@ export const WorkloadSpec = Schema.Struct({
   template: Template,
   /** Set by the cluster: the service of an application that it is a release of. */
   service: optional(Name),
+  /** Set by the cluster: the application that it is a job of. Feature level 6. */
+  application: optional(Name),
+  /** Of an application's job: the services whose new releases wait for a run of it. */
+  before: optional(listOf(Name, 32)),
   backup: optional(BackupPolicy),
 });
 export type WorkloadSpec = typeof WorkloadSpec.Type;

@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
-import { Index, Timestamp } from "../kernel/fields.ts";
+import { Index, listOf, text, Timestamp } from "../kernel/fields.ts";
 import { WorkloadSpec } from "../workload-spec/spec.ts";
 
 const first = { v: 1, level: 3 } as const;
@@ -32,6 +32,21 @@ export const WorkloadRunEnded = defineEvent({
   fields: { outcome: Schema.Literals(["succeeded", "failed"]) },
 });
 
+/** The deployments that were requested `at` one time, and the job's place in their blueprint. */
+const order = { deployments: listOf(text(40), 32), at: Timestamp, position: Index };
+/** The spec that an application's job gets with these deployments. Null: it is removed with them. */
+const Staged = Schema.Struct({ ...order, spec: Schema.NullOr(WorkloadSpec) });
+export type Staged = typeof Staged.Type;
+
+export const WorkloadStaged = defineEvent({ type: "WorkloadStaged", v: 1, level: 6, fields: { staged: Schema.NullOr(Staged) } });
+/** What was staged follows in this entry. `previous`: the spec that a rollback of these deployments brings back. */
+export const WorkloadReleased = defineEvent({
+  type: "WorkloadReleased",
+  v: 1,
+  level: 6,
+  fields: { ...order, previous: Schema.NullOr(WorkloadSpec) },
+});
+
 export const workloadEvents = [
   WorkloadDeclared,
   WorkloadStarted,
@@ -46,5 +61,7 @@ export const workloadEvents = [
   WorkloadScheduled,
   WorkloadRunDue,
   WorkloadRunEnded,
+  WorkloadStaged,
+  WorkloadReleased,
 ];
 export type WorkloadEvent = EventOf<(typeof workloadEvents)[number]>;

@@ -34,10 +34,12 @@ export const workloadBackup: BackupCodec<WorkloadRow> = {
   },
 };
 
-/** A job that has finished must not run again in a cluster made from the backup. */
+/** A job that has finished must not run again in a cluster made from the backup, and only a deployment starts one with `before`. */
 function desiredState({ wanted, outcome, spec }: WorkloadRow): Desired["state"] {
   if (isRemoved(wanted)) return "removed";
-  return wanted === "stopped" || (outcome !== null && spec.schedule === undefined) ? "stopped" : "running";
+  return wanted === "stopped" || spec.before !== undefined || (outcome !== null && spec.schedule === undefined)
+    ? "stopped"
+    : "running";
 }
 
 /** Why this row cannot take this spec. */

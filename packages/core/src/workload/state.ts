@@ -6,7 +6,7 @@ import { artifactsOf } from "../workload-spec/artifacts.ts";
 import { repositorySecretsOf } from "../workload-spec/backup.ts";
 import { secretPathsOf } from "../workload-spec/secrets.ts";
 import type { Template, WorkloadSpec } from "../workload-spec/spec.ts";
-import type { WorkloadEvent } from "./events.ts";
+import type { Staged, WorkloadEvent, WorkloadReleased } from "./events.ts";
 import { allows, workloadTransitions, type Step, type Wanted } from "./transitions.ts";
 
 export interface WorkloadRow {
@@ -26,15 +26,24 @@ export interface WorkloadRow {
   readonly dueAt: number | null;
   readonly nextRunAt: number | null;
   readonly purgeAt: number | null;
+  /** Of an application's job: what deployments under way will bring, and what brought its spec. */
+  readonly staged?: Staged;
+  readonly released?: Omit<typeof WorkloadReleased.Type, "type" | "v" | "id">;
 }
 
 const removedKeptMs = 7 * 86_400_000;
 
-export const workloads: Table<WorkloadRow, "artifact" | "backupSecret" | "secret" | "service" | "tenant" | "type"> = {
+export const workloads: Table<
+  WorkloadRow,
+  "application" | "artifact" | "backupSecret" | "secret" | "service" | "tenant" | "type"
+> = {
   name: "workload",
   indexes: {
-    artifact: ({ spec, earlier }) =>
-      [spec, ...earlier].flatMap(({ template }) => artifactsOf(template).map(({ digest }) => digest)),
+    application: ({ spec }) => (spec.application === undefined ? [] : [spec.application]),
+    artifact: ({ spec, earlier, staged, released }) =>
+      [spec, ...earlier, staged?.spec, released?.previous].flatMap((each) =>
+        each == null ? [] : artifactsOf(each.template).map(({ digest }) => digest),
+      ),
     backupSecret: ({ spec }) => repositorySecretsOf(spec.backup, spec.tenant),
     secret: ({ spec, earlier }) => [
       ...new Set([spec, ...earlier].flatMap(({ template }) => secretPathsOf(template, spec.tenant))),
@@ -49,6 +58,10 @@ export const workloads: Table<WorkloadRow, "artifact" | "backupSecret" | "secret
 /** A job wants them only during a run. */
 export const wantsInstances = ({ wanted, outcome, dueAt, spec }: WorkloadRow): boolean =>
   wanted === "running" && outcome === null && (spec.schedule === undefined || dueAt !== null);
+
+/** The first due time that has passed while a run has not ended. */
+export const overdueSince = (row: WorkloadRow, now: number): number | undefined =>
+  wantsInstances(row) && row.nextRunAt !== null && row.nextRunAt < now ? row.nextRunAt : undefined;
 
 export const templateAt = (row: WorkloadRow, revision: number): Template | undefined =>
   (revision === row.revision ? row.spec : row.earlier.find((each) => each.revision === revision))?.template;
@@ -66,10 +79,17 @@ export function evolveWorkload(
     case "WorkloadRestarted":
       return nextRun(step(row, event.type, at), row.spec.schedule === undefined ? null : at);
     case "WorkloadStopped":
-    case "WorkloadRemoved":
     case "WorkloadRecovered":
     case "WorkloadPurgeOrdered":
       return { ...step(row, event.type, at), nextRunAt: null };
+    case "WorkloadRemoved":
+      return { ...step(unstaged(row), event.type, at), nextRunAt: null };
+    case "WorkloadStaged":
+      return { ...unstaged(row), ...(event.staged && { staged: event.staged }) };
+    case "WorkloadReleased": {
+      const { type: _type, v: _v, id: _id, ...released } = event;
+      return { ...unstaged(row), released };
+    }
     case "WorkloadRetained":
       return { ...row, purgeAt: null };
     case "WorkloadPurged":
@@ -113,6 +133,8 @@ function declared(before: WorkloadRow | undefined, spec: WorkloadSpec, since: nu
   // A scheduled job takes the new template at its next due time.
   return spec.schedule === undefined ? nextRun(revised, null) : revised;
 }
+
+const unstaged = ({ staged: _staged, ...row }: WorkloadRow): WorkloadRow => row;
 
 const nextRun = (row: WorkloadRow, dueAt: number | null): WorkloadRow => ({ ...row, run: row.run + 1, outcome: null, dueAt });
 

@@ -66,9 +66,10 @@ function concerned(world: World, wakeup: Wakeup): readonly string[] {
     nodes.some((node) => world.get(entrances, node) !== undefined);
   if (wakeup.sweep || isGeneral) return Array.from(world.all(services), ({ id }) => id);
   const placed = [...changed(placements), ...nodes.flatMap((node) => world.by(placements, "node", node).map(({ id }) => id))];
-  const owners = [...new Set([...changed(workloads), ...placed.map(workloadOf)])].flatMap(
-    (id) => world.get(workloads, id)?.row.spec.service ?? [],
-  );
+  const owners = [...new Set([...changed(workloads), ...placed.map(workloadOf)])].flatMap((id) => {
+    const { service, application } = world.get(workloads, id)?.row.spec ?? {};
+    return service ?? (application === undefined ? [] : world.by(services, "application", application).map((each) => each.id));
+  });
   const released = changed(deployments).flatMap((id) => [id, ...(world.get(deployments, id)?.row.together ?? [])]);
   return [...changed(services), ...changed(routings), ...released.map(serviceOf), ...owners];
 }

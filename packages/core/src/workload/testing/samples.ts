@@ -17,4 +17,6 @@ export const samples = [
   events.WorkloadScheduled.of("report", { next }),
   events.WorkloadRunDue.of("report", { dueAt: next - 60_000, next }),
   events.WorkloadRunEnded.of("report", { outcome: "succeeded" }),
+  events.WorkloadStaged.of("report", { staged: { deployments: ["web.2"], at: next, position: 0, spec: null } }),
+  events.WorkloadReleased.of("report", { deployments: ["web.2"], at: next, position: 0, previous: specOf() }),
 ];

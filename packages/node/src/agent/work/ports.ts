@@ -25,6 +25,8 @@ export interface TaskRecord {
   readonly boot: string;
   readonly startAt: number;
   readonly readyAt: number | null;
+  /** When the run of a job with a timeout fails, on the same clock. Restarts do not move it. */
+  readonly endsAt?: number | null;
   /** The `secretsChanged.at` that it has carried out. */
   readonly secretsAt?: number;
   /** Its files may have been rewritten, and it may not have had the signal. */

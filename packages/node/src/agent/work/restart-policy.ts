@@ -37,6 +37,9 @@ export function afterExit(record: TaskRecord, { type, template }: Assignment, ex
   return { ...next("restarting", message, report.restarts + 1), restartsInRow: inRow + 1, startAt: now + waitMs };
 }
 
+export const timeoutText = ({ template: { timeoutMs = 0 } }: Assignment): string =>
+  `it ran into its timeout of ${timeoutMs / 1_000} s`;
+
 function exitText({ code, signal, oom }: Exit): string {
   if (oom) return "killed: out of memory";
   if (signal !== null) return `ended by ${signal}`;

@@ -39,6 +39,32 @@ describe("a singleton that stays", () => {
   });
 });
 
+describe("a job's timeout", () => {
+  const job = (more = {}) => placed({ timeoutMs: 20_000, restart: { ...restart, attempts: 100 }, ...more }, { type: "job" });
+  const timedOut = { phase: "failed", message: "it ran into its timeout of 20 s" };
+
+  it("ends the run and fails it, without a settled view and across a restart of the agent", async () => {
+    await node.show(job());
+    await pass(10_000);
+    await node.restartAgent();
+    await node.show({}, { settled: false });
+    await pass(9_000);
+    expect(node.report()).toBeUndefined();
+    expect(node.runs()).toBe(true);
+    await pass(7_000);
+    expect([node.runs(), node.records.get("a")?.report]).toMatchObject([false, timedOut]);
+  });
+
+  it("counts through restarts and their delays", async () => {
+    await node.show(job({ restart: { ...restart, delayMs: 15_000, delayMaxMs: 30_000 } }));
+    node.exit(1);
+    await pass(16_000);
+    node.exit(1);
+    await pass(5_000);
+    expect([node.report(), node.starts.length]).toMatchObject([timedOut, 2]);
+  });
+});
+
 describe("orders", () => {
   it("take a placement from running to deleted", async () => {
     await node.show(placed());

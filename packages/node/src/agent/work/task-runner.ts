@@ -11,7 +11,7 @@ import type { Observation, Task } from "../runtime/runtime.ts";
 import { watchHealth, type CheckStatus } from "./health.ts";
 import type { StopCause, TaskRecord, WorkPorts } from "./ports.ts";
 import { isLaunched, reasonOf } from "./record.ts";
-import { afterExit, unknownExit } from "./restart-policy.ts";
+import { afterExit, timeoutText, unknownExit } from "./restart-policy.ts";
 import { SecretWait } from "./secret-wait.ts";
 import type { Slots } from "./slots.ts";
 
@@ -51,6 +51,7 @@ export class TaskRunner {
   #preparing: AbortController | null = null;
   #stepping: Promise<void> | null = null;
   #cancelTimer: (() => void) | undefined;
+  #cancelTimeout: (() => void) | undefined;
   #isDue = false;
   #isClosed = false;
   #isFenced = false;
@@ -93,6 +94,7 @@ export class TaskRunner {
     this.#preparing?.abort();
     await this.#stepping;
     this.#cancelTimer?.();
+    this.#cancelTimeout?.();
     this.#run?.unwatch?.();
   }
 
@@ -109,6 +111,9 @@ export class TaskRunner {
       }
     }
     this.#stepping = null;
+    this.#cancelTimeout?.();
+    const leftMs = this.#isClosed || isFinal(this.#record.report.phase) ? Infinity : this.#leftMs();
+    if (leftMs > 0 && leftMs < Infinity) this.#cancelTimeout = this.#p.clock.after(Math.ceil(leftMs), () => this.wake());
   }
 
   #step(): Promise<void> | void {
@@ -120,7 +125,9 @@ export class TaskRunner {
     if (this.#node.isBlocked(id, wanted)) return this.#tell({ message: "it waits for an earlier placement to end" });
     if (task === null || stage === "new") return this.#prepare(wanted);
     const { run, dueAt } = wanted;
-    if (run !== task.run) return this.#save({ task: { ...task, run, dueAt }, restartsInRow: 0, startAt: 0 }, { run });
+    if (run !== task.run)
+      return this.#save({ task: { ...task, run, dueAt }, restartsInRow: 0, startAt: 0, endsAt: null }, { run });
+    if (this.#leftMs() <= 0) return this.#save({}, { phase: "failed", message: timeoutText(task) });
     if (this.#awaitsLease(task)) return this.#tell({ message: "it waits for the node's lease" });
     if (boot === this.#p.boot && startAt > this.#p.clock.now()) return this.#wakeAfter(startAt - this.#p.clock.now());
     const service = this.#p.resources.awaitedService?.(task);
@@ -164,7 +171,9 @@ export class TaskRunner {
       const inputs = await resources.inputsOf(task);
       const ports = Object.entries(task.ports).map(([name, port]) => ({ name, port }));
       const health = hasCheck(task.template) ? "unknown" : "unchecked";
-      await this.#save({ task, stage: "launching", boot, startAt: clock.now() }, { host: task.host, ports, health });
+      const { timeoutMs } = task.template;
+      const limit = timeoutMs === undefined ? {} : { endsAt: clock.now() + Math.min(timeoutMs, this.#leftMs()) };
+      await this.#save({ task, stage: "launching", boot, startAt: clock.now(), ...limit }, { host: task.host, ports, health });
       if (!mayStart()) return await this.#save({ stage: "idle" });
       this.#isFenced = false;
       await runtime.start(task, inputs);
@@ -223,6 +232,7 @@ export class TaskRunner {
     const { verdict, eviction } = this.#run ?? {};
     if (wanted === "stopped" || wanted === "deleted") return { why: "ordered", message: "" };
     if (this.#isFenced || this.#lacksLease(task)) return leaseLost;
+    if (this.#leftMs() <= 0) return { why: "evicted", message: timeoutText(task) };
     if (wanted === "as-is") return null;
     if (wanted.run !== task.run) return { why: "rerun", message: "a restart was ordered" };
     if (eviction !== undefined) return { why: "evicted", message: eviction };
@@ -283,6 +293,8 @@ export class TaskRunner {
   async #judge(task: Task, exit: Exit, otherCause: StopCause | null): Promise<void> {
     const { boot, clock } = this.#p;
     const cause = this.#record.cause ?? (this.#isFenced ? leaseLost : otherCause);
+    // A time of an earlier boot means nothing.
+    if (this.#record.boot !== boot && this.#record.endsAt !== undefined) this.#record = { ...this.#record, endsAt: null };
     await this.#save(
       afterExit({ ...this.#record, cause, boot, ...(this.#record.owesSignal && { owesSignal: false }) }, task, exit, clock.now()),
     );
@@ -344,6 +356,12 @@ export class TaskRunner {
   #wakeAfter(ms: number): void {
     this.#cancelTimer?.();
     this.#cancelTimer = this.#p.clock.after(ms, () => this.wake());
+  }
+
+  /** Of a job's time limit. */
+  #leftMs(): number {
+    const { endsAt, boot } = this.#record;
+    return typeof endsAt === "number" && boot === this.#p.boot ? endsAt - this.#p.clock.now() : Infinity;
   }
 
   #wanted(): Wanted {

@@ -3,6 +3,7 @@ import type { DeployPlan, DeploymentShown } from "@aether/core/application/shape
 import { showDeployment } from "@aether/core/application/show";
 import { services } from "@aether/core/application/state";
 import { parseBlueprint, type Choices } from "@aether/core/blueprint/parse";
+import { declaredJob } from "@aether/core/blueprint/job";
 import { declaredService } from "@aether/core/blueprint/service";
 import { deployments } from "@aether/core/deployment/state";
 import { defaultSettings } from "@aether/core/entrance/settings";
@@ -60,7 +61,8 @@ export class Site extends Market {
     const parsed = parseBlueprint(text.startsWith("name") ? text : `name = "shop"\n${text}`, around, choices);
     if ("errors" in parsed) throw new Error(JSON.stringify(parsed.errors));
     const declared = parsed.ok.services.map((each) => declaredService(each, toSpec(each.workload.file, {})));
-    return { type: "DeployApplication", id: parsed.ok.name, services: declared, ...fields };
+    const jobs = parsed.ok.jobs?.map((each) => declaredJob(each, toSpec(each.workload.file, {})));
+    return { type: "DeployApplication", id: parsed.ok.name, services: declared, ...(jobs && { jobs }), ...fields };
   }
 
   /** Then 12 s pass, in which new instances prove healthy. */
