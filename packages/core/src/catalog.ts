@@ -274,6 +274,8 @@ export const eventCatalog: ReadonlyMap<string, { readonly noun: string; readonly
   ["FeedRemovalOrdered", { noun: "feed", times: [] }],
   ["FeedObserved", { noun: "feed", times: [] }],
   ["FeedRemoved", { noun: "feed", times: [] }],
+  ["ServiceAddressSet", { noun: "service-address", times: [] }],
+  ["ServiceAddressRemoved", { noun: "service-address", times: [] }],
   ["SecretSet", { noun: "secret", times: [] }],
   ["SecretResealed", { noun: "secret", times: [] }],
   ["SecretAnnounced", { noun: "secret", times: [] }],

@@ -40,7 +40,7 @@ import { secretStore } from "./secret-store/secret-store.ts";
 import { secretVersion } from "./secret-version/secret-version.ts";
 import { secretNoun } from "./secret/secret.ts";
 import { tenant } from "./tenant/tenant.ts";
-import { endpoint, feed } from "./service/nouns.ts";
+import { endpoint, feed, serviceAddress } from "./service/nouns.ts";
 import { setting } from "./setting/setting.ts";
 import { threshold } from "./threshold/threshold.ts";
 import { upgrade } from "./upgrade/upgrade.ts";
@@ -83,6 +83,7 @@ const listed: readonly Noun[] = [
   fence,
   endpoint,
   feed,
+  serviceAddress,
   secretNoun(secretGrants),
   secretStore,
   secretVersion,

@@ -63,6 +63,7 @@ export const show = withServices(async (api, call, shell) => {
   });
   const facts = factLines({
     service: service.dnsName,
+    ...(service.addresses !== undefined && { address: service.addresses.join(", ") }),
     ...(service.tenant !== null && { tenant: service.tenant }),
     pool: service.pool,
     ports: portsText(service.ports),

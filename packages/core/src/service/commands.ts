@@ -17,6 +17,9 @@ export const UpdateEndpoints = defineCommand({
   fields: { list: listOf(PlacementId, batchMax), unlist: listOf(PlacementId, batchMax) },
 });
 
+/** The rule takes the address from the rows of the service and of those that use it. */
+export const UpdateAddress = defineCommand({ type: "UpdateServiceAddress", roles: ["member"], id: Name, fields: {} });
+
 /** Makes the leader compare the target, also when nothing changes. */
 export const SetFeed = defineCommand({ type: "SetFeed", roles: ["operator"], id: Name, fields: { target: FeedTarget } });
 /** With `force` its records stay. */

@@ -4,11 +4,21 @@ import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { workloadOf } from "../placement/state.ts";
 import { noTenant, tenants } from "../tenant/state.ts";
-import { RecordFeed, RemoveFeed, SetFeed, UpdateEndpoints } from "./commands.ts";
+import { RecordFeed, RemoveFeed, SetFeed, UpdateAddress, UpdateEndpoints } from "./commands.ts";
 import type { EndpointRow } from "./endpoint.ts";
-import { EndpointListed, EndpointUnlisted, FeedObserved, FeedRemovalOrdered, FeedRemoved, FeedSet } from "./events.ts";
+import {
+  AddressRemoved,
+  AddressSet,
+  EndpointListed,
+  EndpointUnlisted,
+  FeedObserved,
+  FeedRemovalOrdered,
+  FeedRemoved,
+  FeedSet,
+} from "./events.ts";
 import type { FeedTarget } from "./feed-target.ts";
-import { endpoints, feeds, limits, listedPorts, reportedEndpoint } from "./state.ts";
+import { addresses, endpoints, feeds, limits, listedPorts, reportedEndpoint } from "./state.ts";
+import { wantedAddress } from "./wanted-address.ts";
 
 const feedsMax = 16;
 
@@ -39,6 +49,14 @@ export const endpointRules = [
         events.push(EndpointListed.of(id, { endpoint }));
     }
     return { events };
+  }),
+];
+
+export const addressRules = [
+  UpdateAddress.decidedBy((world, { id }) => {
+    const [stored, address] = [world.get(addresses, id)?.row, wantedAddress(world, id)];
+    if (address === undefined) return { events: stored === undefined ? [] : [AddressRemoved.of(id, {})] };
+    return { events: isSameJson(stored, address) ? [] : [AddressSet.of(id, { address })] };
   }),
 ];
 

@@ -1,13 +1,15 @@
 import * as Schema from "effect/Schema";
 import { GroupName } from "../agent-token/profile.ts";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
-import { between, diagnostic, Index, listOf, matching, NodeName } from "../kernel/fields.ts";
+import { between, diagnostic, Index, listOf, matching, NodeName, text } from "../kernel/fields.ts";
 import { Name } from "../workload-spec/spec.ts";
 import { FeedTarget } from "./feed-target.ts";
 
-/** The feature level of everything in this folder. */
+/** The feature level of endpoints and feeds. */
 export const namesLevel = 4;
 const first = { v: 1, level: namesLevel } as const;
+
+const port = { name: Name, protocol: Schema.Literals(["http", "https", "tcp", "udp"]), port: between(1, 65_535) };
 
 export const EndpointFields = Schema.Struct({
   node: NodeName,
@@ -17,10 +19,7 @@ export const EndpointFields = Schema.Struct({
   alias: Schema.optionalKey(Name),
   host: matching(/^[0-9A-Fa-f.:]{2,45}$/, "an IP address"),
   /** In the order of the template. */
-  ports: listOf(
-    Schema.Struct({ name: Name, protocol: Schema.Literals(["http", "https", "tcp", "udp"]), port: between(1, 65_535) }),
-    32,
-  ),
+  ports: listOf(Schema.Struct(port), 32),
 });
 
 /** The id is the placement's. */
@@ -29,6 +28,33 @@ export const EndpointUnlisted = defineEvent({ ...first, type: "EndpointUnlisted"
 
 export const endpointEvents = [EndpointListed, EndpointUnlisted];
 export type EndpointEvent = EventOf<(typeof endpointEvents)[number]>;
+
+export const addressLevel = 6;
+
+export const AddressFields = Schema.Struct({
+  tenant: Schema.optionalKey(Name),
+  /** `port` leads to the instances' port of that name. `isFixed`: instances have the same number on their nodes. */
+  ports: listOf(Schema.Struct({ ...port, isFixed: Schema.Boolean }), 96),
+  /** The workloads whose endpoints get connections, the stable release first. Weights add up to 10,000. */
+  sides: listOf(Schema.Struct({ workload: Name, weight: between(0, 10_000) }), 2),
+  hasContainers: Schema.Boolean,
+  /** How long an instance that leaves may keep its connections. */
+  drainMs: Index,
+  /** What a node without a leader asks of an instance. Absent: only a connection. */
+  check: Schema.optionalKey(Schema.Struct({ port: Name, path: text(1_024) })),
+});
+
+/** The id is the service's name. */
+export const AddressSet = defineEvent({
+  v: 1,
+  level: addressLevel,
+  type: "ServiceAddressSet",
+  fields: { address: AddressFields },
+});
+export const AddressRemoved = defineEvent({ v: 1, level: addressLevel, type: "ServiceAddressRemoved", fields: {} });
+
+export const addressEvents = [AddressSet, AddressRemoved];
+export type AddressEvent = EventOf<(typeof addressEvents)[number]>;
 
 /** `order`: of the row as the leader read it. `fault` is empty when the target holds what it should. */
 export const feedOutcome = { order: Index, fault: diagnostic(500) };

@@ -2,11 +2,11 @@
 import { decoded } from "../kernel/declared-backup.ts";
 import { defineNoun, type BackupCodec } from "../kernel/noun.ts";
 import { feedFailing } from "./conditions.ts";
-import { endpointRules, feedObstacle, feedRules } from "./decide.ts";
-import { endpointEvents, feedEvents, FeedRemovalOrdered, FeedSet, namesLevel } from "./events.ts";
+import { addressRules, endpointRules, feedObstacle, feedRules } from "./decide.ts";
+import { addressEvents, addressLevel, endpointEvents, feedEvents, FeedRemovalOrdered, FeedSet, namesLevel } from "./events.ts";
 import { FeedTarget } from "./feed-target.ts";
 import { feedRoutes, serviceRoutes } from "./routes.ts";
-import { endpoints, evolveEndpoint, evolveFeed, feeds, type FeedRow } from "./state.ts";
+import { addresses, endpoints, evolveAddress, evolveEndpoint, evolveFeed, feeds, type FeedRow } from "./state.ts";
 
 export const endpoint = defineNoun({
   ...endpoints,
@@ -16,6 +16,14 @@ export const endpoint = defineNoun({
   // An older agent has no resolver, so it misses nothing.
   view: { to: "all", broadcast: true, render: (row, level) => (level >= namesLevel ? row : undefined) },
   routes: [serviceRoutes],
+});
+
+export const serviceAddress = defineNoun({
+  ...addresses,
+  events: addressEvents,
+  commands: addressRules,
+  evolve: evolveAddress,
+  view: { to: "all", broadcast: true, render: (row, level) => (level >= addressLevel ? row : undefined) },
 });
 
 const feedBackup: BackupCodec<FeedRow> = {

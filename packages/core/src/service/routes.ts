@@ -9,6 +9,7 @@ import type { Workload } from "../scheduler/instances.ts";
 import { visibleWorkload } from "../scheduler/visibility.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
+import { lastingPorts } from "./address.ts";
 import { RemoveFeed, SetFeed } from "./commands.ts";
 import { noFeed, roomIn } from "./decide.ts";
 import { EndpointFields } from "./events.ts";
@@ -23,6 +24,8 @@ const summary = {
   pool: Schema.String,
   /** `port` is null where each node picks one. */
   ports: Schema.Array(Schema.Struct({ name: Schema.String, protocol: Schema.String, port: Schema.NullOr(Count) })),
+  /** "NAME:PORT" for each port: the lasting address, for workloads that use the service. */
+  addresses: Schema.optionalKey(Schema.Array(Schema.String)),
   /** Instances that DNS shows. */
   listed: Count,
 };
@@ -101,6 +104,7 @@ const summaryOf = (world: World, { id, row: { spec } }: Workload): ServiceSummar
   tenant: spec.tenant ?? null,
   pool: spec.constraints.pool,
   ports: spec.template.ports.map(({ name, protocol, host }) => ({ name, protocol, port: host ?? null })),
+  addresses: lastingPorts(spec.template.ports).map((port) => `${spec.service ?? id}:${port}`),
   listed: world.countBy(endpoints, "service", id),
 });
 

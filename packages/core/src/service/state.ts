@@ -5,8 +5,9 @@ import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Table, World } from "../kernel/world.ts";
 import { templateOf } from "../placement/decide.ts";
 import { isActive, isServing, placements, workloadOf } from "../placement/state.ts";
+import type { AddressRow } from "./address.ts";
 import type { EndpointRow } from "./endpoint.ts";
-import type { EndpointEvent, FeedEvent } from "./events.ts";
+import type { AddressEvent, EndpointEvent, FeedEvent } from "./events.ts";
 import type { FeedTarget } from "./feed-target.ts";
 
 export const endpoints: Table<EndpointRow, "service" | "cluster"> = {
@@ -47,6 +48,11 @@ export function reportedEndpoint(world: World, id: string): EndpointRow | undefi
 
 const isIpAddress = (host: string): boolean =>
   parseAddress(`[${host.includes(":") ? "" : "::"}${host}]:1`) !== null && /[.:]/.test(host);
+
+export const addresses: Table<AddressRow> = { name: "service-address" };
+
+export const evolveAddress = (_row: AddressRow | undefined, event: AddressEvent): AddressRow | undefined =>
+  event.type === "ServiceAddressSet" ? event.address : undefined;
 
 export interface FeedRow {
   readonly target: FeedTarget;

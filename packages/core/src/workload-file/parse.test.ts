@@ -97,6 +97,7 @@ describe("a workload file", () => {
     ["ports = [80]\n[health]", "a list of tables"],
     ["[resources]\ncpu = 1", "move its keys to the top"],
     ["ports = [{}, {}]", "two ports"],
+    ['ports = [{ service = 80 }, { protocol = "tcp", service = 80 }]', "two ports have service = 80"],
     ['ports = [{ host = 80 }, { protocol = "tcp", host = 80 }]', "80/tcp is asked for twice"],
     ["ports = [{ to = 80 }]", "write host = 80"],
     ['health.port = "web"\n[[ports]]', "write one of http"],

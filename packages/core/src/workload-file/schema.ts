@@ -128,6 +128,12 @@ export const sections = {
       protocol: key(choice("http", "https", "tcp", "udp"), '"tcp"', '`"http"`', "With http and https the address is a URL."),
       host: key(port, "8080", "the node picks a free one", "The port on the node."),
       to: key(port, "80", "as on the node", "The port inside a container or machine."),
+      service: key(
+        port,
+        "8000",
+        "as `to` or `host`; else 8000 for the first port, 8001 for the second",
+        "The port at the service's [lasting address](names.md#lasting-addresses).",
+      ),
     },
   },
   files: {

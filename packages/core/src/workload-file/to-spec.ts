@@ -69,10 +69,10 @@ function templateOf(file: WorkloadFile, pinned: Pinned, isJob: boolean): Templat
   const singleton = file.singleton ?? volumes.some(isPortable);
   const kind = kindOf(file);
   const usual = defaults[kind];
-  const ports = (file.ports ?? []).map(({ protocol = "http", name = protocol, host, to }) => ({
+  const ports = (file.ports ?? []).map(({ protocol = "http", name = protocol, host, to, service }) => ({
     name,
     protocol,
-    ...given({ host, to }),
+    ...given({ host, to, service }),
   }));
   return {
     kind,

@@ -12,6 +12,7 @@ const templateKeys: Keys<Template> = {
   "[readiness]": ({ readiness }) => readiness !== undefined,
   "a check with headers": ({ health }) => health?.headers !== undefined,
   timeout: ({ timeoutMs }) => timeoutMs !== undefined,
+  "ports.service": ({ ports }) => ports.some(({ service }) => service !== undefined),
 };
 
 /** Those that only members read. */

@@ -114,7 +114,10 @@ function* machineFaults({ vm, mounts, ports }: Template): Faults {
 
 function* portFaults({ kind, ports }: Template): Faults {
   const fixed = ports.map(({ host, protocol }) => (host === undefined ? undefined : portKey(host, protocol)));
+  const lasting = ports.map(({ service, protocol }) => (service === undefined ? undefined : portKey(service, protocol)));
   for (const [at, { name, to }] of ports.entries()) {
+    if (lasting[at] !== undefined && lasting.indexOf(lasting[at]) < at)
+      yield fault(["ports", at, "service"], `two ports have service = ${ports[at]?.service}`, "give each its own number");
     if (ports.findIndex((port) => port.name === name) < at)
       yield fault(["ports", at, "name"], `two ports have the name ${name}`, "give each its own name");
     if (fixed[at] !== undefined && fixed.indexOf(fixed[at]) < at)

@@ -52,6 +52,8 @@ const Port = Schema.Struct({
   protocol: Schema.Literals(["http", "https", "tcp", "udp"]),
   host: optional(PortNumber),
   to: optional(PortNumber),
+  /** The port at the service's lasting address. Feature level 6. */
+  service: optional(PortNumber),
 });
 
 const Health = Schema.Struct({

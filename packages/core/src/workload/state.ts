@@ -35,7 +35,7 @@ const removedKeptMs = 7 * 86_400_000;
 
 export const workloads: Table<
   WorkloadRow,
-  "application" | "artifact" | "backupSecret" | "secret" | "service" | "tenant" | "type"
+  "application" | "artifact" | "backupSecret" | "secret" | "service" | "tenant" | "type" | "uses"
 > = {
   name: "workload",
   indexes: {
@@ -51,6 +51,7 @@ export const workloads: Table<
     tenant: ({ spec }) => (spec.tenant === undefined ? [] : [spec.tenant]),
     service: ({ spec }) => (spec.service === undefined ? [] : [spec.service]),
     type: ({ spec }) => [spec.type],
+    uses: ({ spec, earlier }) => [...new Set([spec, ...earlier].flatMap(({ template }) => template.uses ?? []))],
   },
   due: (row) => row.purgeAt ?? (wantsInstances(row) ? null : row.nextRunAt),
 };

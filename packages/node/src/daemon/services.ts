@@ -25,6 +25,7 @@ import { type PeerStatus } from "../member/peer-status.ts";
 import { makeGateway, type Gateway } from "../gateway/gateway.ts";
 import { makeLeaderLink } from "../gateway/leader-link.ts";
 import type { StreamDeps } from "../gateway/stream-session.ts";
+import { addressController } from "../names/address-controller.ts";
 import { endpointController } from "../names/endpoint-controller.ts";
 import { memberMetrics } from "../metrics/member-metrics.ts";
 import { MetricsService } from "../metrics/service.ts";
@@ -240,7 +241,11 @@ function controllersOf(
   return startControllers({
     ...ports,
     certificates: certificateIssuer({ ...ports, keyring: ports.secrets.keyring, authority: () => d.tls.authority() }),
-    names: [endpointController({ ...ports, timers: systemClock, log: d.log }), feedController({ ...ports, timers: systemClock })],
+    names: [
+      addressController,
+      endpointController({ ...ports, timers: systemClock, log: d.log }),
+      feedController({ ...ports, timers: systemClock }),
+    ],
     registry,
     cluster,
     node: node.name,

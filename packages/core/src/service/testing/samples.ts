@@ -1,10 +1,33 @@
-import { EndpointListed, EndpointUnlisted, FeedObserved, FeedRemovalOrdered, FeedRemoved, FeedSet } from "../events.ts";
+import {
+  AddressRemoved,
+  AddressSet,
+  EndpointListed,
+  EndpointUnlisted,
+  FeedObserved,
+  FeedRemovalOrdered,
+  FeedRemoved,
+  FeedSet,
+} from "../events.ts";
 
 const ports = [{ name: "sql", protocol: "tcp", port: 5432 }] as const;
 
 export const samples = [
   EndpointListed.of("db.0.5f3a9c1e", { endpoint: { node: "a1", pool: "default", tenant: "shop", host: "10.0.0.7", ports } }),
   EndpointUnlisted.of("db.0.5f3a9c1e", {}),
+  AddressSet.of("api", {
+    address: {
+      tenant: "shop",
+      ports: [{ name: "http", protocol: "http", port: 8000, isFixed: false }],
+      sides: [
+        { workload: "api-r1", weight: 9_500 },
+        { workload: "api-r2", weight: 500 },
+      ],
+      hasContainers: false,
+      drainMs: 30_000,
+      check: { port: "http", path: "/ready" },
+    },
+  }),
+  AddressRemoved.of("api", {}),
   FeedSet.of("office", {
     target: {
       type: "dns",

@@ -1,0 +1,65 @@
+/** What a service's lasting address should be, by the rows of its workloads and deployments. */
+import { sidesOf } from "../application/sides.ts";
+import { services, type Service } from "../application/state.ts";
+import { deploymentsOf } from "../deployment/state.ts";
+import type { World } from "../kernel/world.ts";
+import { defaultDrain, wholeWeight } from "../routing/spec.ts";
+import { portOfCheck } from "../workload-spec/checks.ts";
+import type { WorkloadSpec } from "../workload-spec/spec.ts";
+import { workloads } from "../workload/state.ts";
+import { isRemoved } from "../workload/transitions.ts";
+import { lastingPorts, type AddressRow } from "./address.ts";
+
+/** Undefined: there is no such service, or no workload uses it. */
+export function wantedAddress(world: World, name: string): AddressRow | undefined {
+  if (world.countBy(workloads, "uses", name) === 0) return undefined;
+  const service = world.get(services, name);
+  if (service !== undefined) return ofService(world, service);
+  const row = world.get(workloads, name)?.row;
+  if (row === undefined || isRemoved(row.wanted) || row.spec.type === "job") return undefined;
+  return addressOf([row.spec], [{ workload: name, weight: wholeWeight }], defaultDrain.requestsMs);
+}
+
+/** The shares are those of the service's routing, which exists only for a service with routes. */
+function ofService(world: World, service: Service): AddressRow | undefined {
+  const { stable, candidate, running, split } = sidesOf(world, service);
+  // Its ports are known from the request on, so a workload of the same blueprint can start first.
+  const releases = [stable?.release, candidate?.release, deploymentsOf(world, service.id, "open")[0]?.row.release].flatMap(
+    (release) => release ?? [],
+  );
+  const weights = running.length < 2 ? [wholeWeight] : [wholeWeight - (split ?? 0), split ?? 0];
+  const isHidden = stable === undefined && split === null;
+  return addressOf(
+    releases.map(({ spec }) => spec),
+    isHidden ? [] : running.map(({ workload }, at) => ({ workload, weight: weights[at] ?? 0 })),
+    releases[0]?.drain.requestsMs ?? defaultDrain.requestsMs,
+  );
+}
+
+/** During a release it has the ports of both sides. */
+function addressOf(specs: readonly WorkloadSpec[], sides: AddressRow["sides"], drainMs: number): AddressRow | undefined {
+  const all = specs.flatMap(({ template: { ports } }) =>
+    lastingPorts(ports).map((port, at) => {
+      const { name = "", protocol = "tcp", host } = ports[at] ?? {};
+      return { name, protocol, port, isFixed: host === port };
+    }),
+  );
+  const ports = all.filter((one, at) => all.findIndex(({ name, port }) => name === one.name && port === one.port) === at);
+  const [first] = specs;
+  if (first === undefined || ports.length === 0) return undefined;
+  const check = checkOf(first);
+  return {
+    ...(first.tenant !== undefined && { tenant: first.tenant }),
+    ports,
+    sides,
+    hasContainers: specs.some(({ template }) => template.kind === "container"),
+    drainMs,
+    ...(check !== undefined && { check }),
+  };
+}
+
+function checkOf({ template }: WorkloadSpec): AddressRow["check"] {
+  const check = template.readiness ?? template.health;
+  const port = check?.type === "http" ? portOfCheck(template, check) : undefined;
+  return port?.protocol === "http" ? { port: port.name, path: check?.path ?? "/" } : undefined;
+}
