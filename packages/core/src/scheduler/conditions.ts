@@ -95,9 +95,9 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     forMs: 60_000,
     recheckMs: 15_000,
     check(row, name, _world, now) {
-      // Between two runs that follow at once there is a moment without one.
-      if (row.wanted === "running" && !wantsInstances(row) && row.nextRunAt !== null && row.nextRunAt < now) return "unknown";
-      if (overdueSince(row, now) === undefined) return null;
+      if (row.nextRunAt === null || (!wantsInstances(row) && now < row.nextRunAt)) return null;
+      // Time alone makes a run overdue, and the next one may follow at once.
+      if (overdueSince(row, now) === undefined) return "unknown";
       const hint =
         row.spec.template.timeoutMs === undefined ? "to see the run (a timeout in its file would end it)" : "to see the run";
       return { summary: `job ${name} is overdue: its run before has not ended`, next: { ...show(name), when: hint } };
