@@ -116,6 +116,9 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
   "rolling-back"({ world, service, sides, deployment, isRouted, isDue }, candidate) {
     const { stable, running } = sides;
     const { since, rollout, reason: why } = deployment.row;
+    // The old release grows back. If it cannot, the candidate must not keep its share for ever.
+    if (running.length > 1 && stable !== undefined && stable.ready.length > 0)
+      return isDue(since + rollout.startMs) ? [advance(deployment, "rolled-back", "rolled-back")] : undefined;
     const needs =
       stable === undefined || service.row.removing
         ? 0

@@ -97,6 +97,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
     ...summarise(service, deployment),
     ...(gate !== undefined && "waitsFor" in gate && { reason: `it waits for ${gate.waitsFor}` }),
     ...(state === "preparing" && candidate !== undefined && { reason: preparationText(world, candidate, now) }),
+    ...(state === "rolling-back" && candidate !== undefined && { split: sides.split ?? 0 }),
     stable: stable === undefined ? null : showSide(stable, sides),
     candidate: candidate === undefined ? null : showSide(candidate, sides),
     rollsBackAt: isHindered ? deadlineOf(world, candidate, deployment.row, now).at : null,

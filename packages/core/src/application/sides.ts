@@ -64,10 +64,19 @@ export function sidesOf(world: World, service: Service): Sides {
             : row.split;
     return { ...only(stable), running: [stable, candidate], split };
   }
+  if (isShared || stable === undefined || candidate.ready.length === 0 || (row.split ?? 0) === 0) return only(stable);
   // Traffic stays where healthy instances are.
-  const standsIn =
-    !isShared && stable?.ready.length === 0 && stable.size > 0 && candidate.ready.length > 0 && (row.split ?? 0) > 0;
-  return standsIn ? { ...only(stable), running: [stable, candidate], split: whole } : only(stable);
+  if (stable.ready.length === 0 && stable.size > 0) return { ...only(stable), running: [stable, candidate], split: whole };
+  if (!row.rollout.shrinks || stable.ready.length >= stable.size) return only(stable);
+  const rest = standIns(candidate, stable.size - stable.ready.length);
+  const share = Math.floor((whole * rest.ready.length) / (rest.ready.length + stable.ready.length));
+  return { ...only(stable), candidate: rest, running: [stable, rest], split: Math.min(share, row.split ?? 0) };
+}
+
+/** The candidate of a rolling rollback keeps one instance for each that the stable side still lacks. The others make room for those. */
+function standIns(candidate: Side, lacking: number): Side {
+  const ready = candidate.ready.toSorted((a, b) => Number(a.row.slot) - Number(b.row.slot)).slice(0, lacking);
+  return { ...candidate, ready, size: Number(ready.at(-1)?.row.slot) + 1 };
 }
 
 function stableSize(total: number, row: DeploymentRow | undefined): number {

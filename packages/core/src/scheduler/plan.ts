@@ -35,6 +35,9 @@ export interface Plan {
 /** Without a health check, a revision that crashes is ready for a moment after each start. */
 const provenMs = 2_000;
 
+/** Reasons for a failed auction that the next one may not have. */
+const passing: ReadonlySet<string> = new Set(["late", "not-asked", "preemption"]);
+
 const unsettled: Obstacle = {
   reason: "agents",
   detail: "no agent has joined, or not all have reported since a recovery; see aether cluster status",
@@ -97,6 +100,8 @@ class Planner {
   /** How many more ready instances may go down, and how many more may get a second placement. */
   #budget: number;
   #surge: number;
+  /** The instances that are ready, without those that this plan takes down. */
+  #serving: number;
 
   constructor(world: World, workload: Workload, instances: readonly Instance[], now: number) {
     [this.#world, this.#workload, this.#now] = [world, workload, now];
@@ -110,6 +115,7 @@ class Planner {
       workload.row.wanted === "purged" && world.by(volumes, "workload", workload.id).some(({ row }) => row.workload);
     this.againAt = isPurging ? now + provenMs : unproven.length === 0 ? undefined : Math.min(...unproven);
     this.#surge = maxUnavailable - instances.filter(({ active }) => active.length > 1).length;
+    this.#serving = instances.filter(({ inSpec, active }) => inSpec && active.some((each) => isReady(world, each))).length;
   }
 
   steer(instance: Instance): void {
@@ -131,6 +137,8 @@ class Planner {
     const isBehind = current.row.run !== run;
     if (isBehind && current.row.revision !== revision) {
       if (this.#mayTakeDown(current)) this.#stop(current, "updated", this.takeDowns);
+    } else if (isBehind && this.#startsSuccessorFirst(current)) {
+      if (older.length === 0) this.#open(instance);
     } else if (isBehind) {
       if (this.#mayTakeDown(current)) this.takeDowns.push(PlacementRestartOrdered.of(current.id, { run }));
     } else if (spec.type === "service" && this.#mustLeave(current)) {
@@ -170,7 +178,19 @@ class Planner {
   }
 
   #mayTakeDown(placement: Placement): boolean {
-    return !isReady(this.#world, placement) || this.#budget-- > 0;
+    if (!isReady(this.#world, placement)) return true;
+    if (this.#budget-- <= 0) return false;
+    this.#serving--;
+    return true;
+  }
+
+  /** A release's last ready instance is restarted by a second placement, as if it moved, unless no node takes one. A fixed port keeps its node. */
+  #startsSuccessorFirst(placement: Placement): boolean {
+    const { id, row } = this.#workload;
+    if (this.#serving > 1 || this.#budget <= 0 || row.spec.type !== "service") return false;
+    if (row.spec.template.ports.length === 0 || placement.row.ports !== undefined) return false;
+    const isTurnedDown = this.#world.get(auctions, id)?.row.reasons.every(({ reason }) => !passing.has(reason)) === true;
+    return !isTurnedDown && ownerOf(this.#world, this.#workload) !== undefined && mayOverlap(this.#world, placement);
   }
 
   #mustLeave({ row }: Placement): boolean {

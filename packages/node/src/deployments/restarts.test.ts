@@ -45,11 +45,51 @@ describe("an instance is drained first, one at a time", () => {
   });
 });
 
-it("the only instance restarts at once: a drain would only lengthen the outage", async () => {
-  const site = await servingSite(serviceText(1).replace("instances = 4", "instances = 1"));
-  for (const id of listed(site)) site.busy.add(id);
-  await site.order("RestartWorkload", "web-r1");
-  expect([site.events("PlacementRestartOrdered").length, site.split()]).toEqual([1, "web-r1 100% ×1"]);
+describe("a release's last ready instance", () => {
+  const single = (more = "") => serviceText(1, more).replace("instances = 4", "instances = 1");
+
+  it.each([
+    ["a restart", (site: Site) => site.order("RestartWorkload", "web-r1")],
+    ["a move", (site: Site) => site.order("MovePlacement", listed(site)[0] ?? "")],
+  ])("serves through %s, until its successor is ready and it is drained", async (_what, order) => {
+    const site = await servingSite(single());
+    const [old, down] = [listed(site), watch(site)];
+    await order(site);
+    await site.pass(5_000);
+    expect([down, site.split(), site.running()]).toEqual([[], "web-r1 100% ×1", "web-r1 ×2"]);
+    expect(listed(site)).not.toEqual(old);
+    site.busy.clear();
+    await site.pass(5_000);
+    expect([down, site.running(), site.show("web-r1").state]).toEqual([old, "web-r1 ×1", "running"]);
+  });
+
+  it("is spared also where all may be down at once", async () => {
+    const site = await servingSite(serviceText(1, "max_unavailable = 4"));
+    const down = watch(site);
+    await site.order("RestartWorkload", "web-r1");
+    await site.pass(5_000);
+    expect([down, site.split()]).toEqual([[], "web-r1 100% ×1"]);
+    site.busy.clear();
+    await site.pass(5_000);
+    expect([new Set(down).size, site.split(), site.running()]).toEqual([4, "web-r1 100% ×4", "web-r1 ×4"]);
+  });
+
+  it.each([
+    ["no node takes a second one", "", { process: "it is full" }],
+    ["there must never be two", "singleton = true", undefined],
+  ])("restarts in place, without a drain, if %s", async (_why, more, lacks) => {
+    const site = await servingSite(single(more));
+    const name = site.routing()?.sides[0]?.name ?? "";
+    if (lacks !== undefined) for (const node of ["a1", "a2"]) site.box(node).lacks = lacks;
+    for (const id of listed(site)) site.busy.add(id);
+    await site.order("RestartWorkload", name);
+    await site.pass(5_000);
+    expect([site.events("PlacementRestartOrdered").length, site.running(), site.show(name).state]).toEqual([
+      1,
+      `${name} ×1`,
+      "running",
+    ]);
+  });
 });
 
 it("an instance with a fixed port keeps off an entrance that listens there", async () => {

@@ -60,6 +60,38 @@ describe("strategies", () => {
     ]);
   });
 
+  /** Rolled back in the hold, while no node starts an old instance. */
+  async function slowRollback() {
+    const site = await servingSite();
+    await site.deploy(serviceText(2), "rolling");
+    while (site.deployment("web.2").state !== "holding") await site.pass(5_000);
+    await site.pass();
+    expect(site.running()).toBe("web-r1 ×1, web-r2 ×4");
+    for (const node of ["a1", "a2"]) site.box(node).lacks = { process: "it is full" };
+    await site.order("RollBackDeployment", "web.2");
+    return site;
+  }
+
+  it("a rolling rollback returns the traffic as the old release grows back, and makes room for it", async () => {
+    const site = await slowRollback();
+    expect([site.split(), site.running()]).toEqual(["web-r1 25% ×1, web-r2 75% ×3", "web-r1 ×1, web-r2 ×3"]);
+    expect(site.deployment("web.2")).toMatchObject({ state: "rolling-back", split: 7_500 });
+    const loads: number[] = [];
+    site.onEntry = () =>
+      void loads.push(...(site.routing()?.sides ?? []).map(({ weight, instances }) => weight / instances.length));
+    for (const node of ["a1", "a2"]) site.box(node).lacks = {};
+    await site.pass(70_000);
+    expect([Math.max(...loads), site.split(), site.deployment("web.2").state]).toEqual([2_500, "web-r1 100% ×4", "rolled-back"]);
+  });
+
+  it("a rolling rollback ends after healthy_within, if the old release cannot grow", async () => {
+    const site = await slowRollback();
+    await site.pass(290_000);
+    expect(site.split()).toBe("web-r1 25% ×1, web-r2 75% ×3");
+    await site.pass(15_000);
+    expect([site.split(), site.running(), site.deployment("web.2").state]).toEqual(["web-r1 100% ×1", "web-r1 ×1", "rolled-back"]);
+  });
+
   it("blue-green waits at its gate, reachable by the header alone, then switches in one revision", async () => {
     const site = await servingSite();
     await site.deploy(serviceText(2, "deployment.gate = true"), "blue-green");
