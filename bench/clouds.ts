@@ -99,9 +99,9 @@ async function read(name: VendorName, open: OpenVendor, rounds: number): Promise
 
 /** Without the limits that a real account has. */
 async function fillWith(name: VendorName, open: OpenVendor, machines: number): Promise<void> {
-  const { makeUndiciTransport } = await import("@aether/cloud/http/undici-transport");
+  const { makeHttpTransport } = await import("@aether/cloud/http/http-transport");
   const { systemClock } = await import("@aether/cloud/http/clock");
-  const transport = makeUndiciTransport();
+  const transport = makeHttpTransport();
   const unlimited = { take: () => Promise.resolve("taken" as const), observe: () => undefined, holdUntil: () => undefined };
   const provider = vendors[name].provider(open.url, {
     transport,

@@ -14,6 +14,9 @@ const floors = {
   sim: ["cli", "node", "store", "cloud", "raft", "core"],
 };
 
+/** All that the store may import of cloud. */
+const outboundClient = "@aether/cloud/http/outbound";
+
 const roomOf = (file) => /packages\/([a-z-]+)\/src\//.exec(file)?.[1];
 const isPure = (file) => !isTest(file) && (/packages\/core\/src\//.test(file) || /packages\/raft\/src\/core\//.test(file));
 
@@ -36,7 +39,8 @@ const floorsRule = {
     if (allowed === undefined) return {};
     return onImports((node, specifier) => {
       const ours = /^@aether\/([a-z-]+)(\/|$)/.exec(specifier)?.[1];
-      if (ours !== undefined && !allowed.includes(ours)) {
+      const isShared = room === "store" && specifier === outboundClient;
+      if (ours !== undefined && !allowed.includes(ours) && !isShared) {
         const may = allowed.length === 0 ? "nothing of ours" : allowed.join(", ");
         context.report({ node, message: `packages/${room} may not import packages/${ours}: its floor allows ${may}` });
       }
@@ -162,6 +166,49 @@ const purityRule = {
   },
 };
 
+/** The outbound client, and those that speak to the cluster's own machines: members, instances, hypervisors, BMCs. */
+const ownHttpClients = [
+  "cloud/src/http/outbound.ts",
+  "cli/src/login/members.ts",
+  "node/src/agent/artifact-cache.ts",
+  "node/src/agent/entrance/builtin/",
+  "node/src/agent/resources/health-check.ts",
+  "node/src/agent/runtime/vm/firecracker.ts",
+  "node/src/artifacts/service.ts",
+  "node/src/backup/peer-repository.ts",
+  "node/src/client/",
+  "node/src/enrolment/exchange.ts",
+  "node/src/install-client/client.ts",
+  "node/src/management/connection.ts",
+  "node/src/member/peer-http.ts",
+];
+
+const oneHttpClientRule = {
+  create(context) {
+    const file = context.filename;
+    if (isTest(file) || roomOf(file) === undefined || ownHttpClients.some((path) => file.includes(`packages/${path}`))) return {};
+    const report = (node, what) =>
+      context.report({ node, message: `${what} knows no proxy and no limits: use ${outboundClient}` });
+    const sends = ({ imported, importKind }) =>
+      importKind !== "type" && ["request", "get", "connect", "default"].includes(imported?.name ?? "default");
+    const isDeclared = (scope) => scope !== null && (scope.set.get("fetch")?.defs.length > 0 || isDeclared(scope.upper));
+    return {
+      ...onImports((node, specifier) => {
+        if (node.importKind === "type" || node.type === "TSImportType") return;
+        const isClient = /^(node:)?http[s2]?$/.test(specifier)
+          ? (node.specifiers?.some(sends) ?? true)
+          : /^undici|(Fetch|Node)HttpClient$/.test(specifier);
+        if (isClient) report(node, specifier);
+      }),
+      CallExpression(node) {
+        const { name, object, property } = node.callee;
+        const isGlobal = name === "fetch" && !isDeclared(context.sourceCode.getScope(node));
+        if (isGlobal || (object?.name === "globalThis" && property.name === "fetch")) report(node, "fetch");
+      },
+    };
+  },
+};
+
 const deepEffectRule = {
   create(context) {
     if (isTest(context.filename) || roomOf(context.filename) === undefined) return {};
@@ -182,6 +229,7 @@ export default {
     "entry-points": entryPointsRule,
     "agent-apart": agentApartRule,
     "no-old-exports": noOldExportsRule,
+    "one-http-client": oneHttpClientRule,
     purity: purityRule,
     "deep-effect": deepEffectRule,
   },

@@ -14,7 +14,7 @@ import { isLoopback } from "./http/endpoints.ts";
 import { makeAccountLimits, type RateLimiter, type RateLimits } from "./http/rate-limiter.ts";
 import type { RetryPolicy } from "./http/retry.ts";
 import type { Transport } from "./http/transport.ts";
-import { makeUndiciTransport } from "./http/undici-transport.ts";
+import { makeHttpTransport } from "./http/http-transport.ts";
 import { machineOf, machinesOf, zonesOf } from "./machine.ts";
 import type { PreflightRequest } from "./preflight.ts";
 import type { CloudProvider, MachineSpec } from "./provider.ts";
@@ -50,7 +50,7 @@ export interface ProviderOptions {
 export function processSeams(
   env: Readonly<Record<string, string | undefined>> = {},
 ): CloudSeams & { readonly close: () => Promise<void> } {
-  const transport = makeUndiciTransport();
+  const transport = makeHttpTransport();
   const clock = paced(paceOf(env));
   return { transport, clock, random: Math.random, limiterOf: makeAccountLimits(clock), close: () => transport.close() };
 }

@@ -3,7 +3,6 @@ import { CloudFailure } from "@aether/cloud/failure";
 import type { CloudProvider } from "@aether/cloud/provider";
 import { processSeams, providerOf, type CloudSeams } from "@aether/cloud/provider-of";
 import type { CloudSettings } from "@aether/core/config/cloud-settings";
-import { trustSystemAuthorities } from "@aether/node/identity/system-authorities";
 import { failureOf } from "./provider-call.ts";
 import { usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
@@ -15,7 +14,6 @@ export const cloudSeams = (shell: Pick<Shell, "env">): CloudSeams => (seams ??= 
 
 /** Throws a Failure when there are no credentials, or an endpoint cannot be used. `count`: machines to be made, for preflight. */
 export function cloudProvider(name: string, settings: CloudSettings, shell: Pick<Shell, "env">, count = 1): CloudProvider {
-  trustSystemAuthorities();
   const { env } = shell;
   const { profile } = settings.aws;
   try {

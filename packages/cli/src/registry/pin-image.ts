@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { isLoopback } from "@aether/cloud/http/endpoints";
 import { parseJson } from "@aether/cloud/http/json";
 import type { HttpResponse, Transport } from "@aether/cloud/http/transport";
-import { defaultTransportLimits, makeUndiciTransport } from "@aether/cloud/http/undici-transport";
+import { defaultTransportLimits, makeHttpTransport } from "@aether/cloud/http/http-transport";
 import { exit, Failure } from "../shell/failure.ts";
 import { findLogin, type Login } from "./login.ts";
 import { dockerHub, parseReference, type ImageReference } from "./reference.ts";
@@ -29,7 +29,7 @@ export async function pinImage(
   signal: AbortSignal = new AbortController().signal,
 ): Promise<string> {
   const image = parseReference(name);
-  const transport = makeUndiciTransport(limits);
+  const transport = makeHttpTransport(limits);
   try {
     return `${image.host}/${image.repository}@${image.digest ?? (await new Registry(image, transport, signal).digest(env))}`;
   } finally {

@@ -3,7 +3,6 @@ import { access, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { BackupFault } from "@aether/core/backup/thing-files";
 import { registry } from "@aether/core/registry";
-import { trustSystemAuthorities } from "@aether/node/identity/system-authorities";
 import { BackupReader } from "@aether/store/backup/backup-reader";
 import { ObjectDamaged, type Oid } from "@aether/store/git/object";
 import { clone } from "@aether/store/git/remote";
@@ -61,7 +60,6 @@ const codes: Readonly<Record<"refused" | "unreachable" | "missing" | "here", Exi
 async function openRemote(url: string, commit: string, o: OpenOptions): Promise<OpenedPlace> {
   await rm(o.copyTo, { recursive: true, force: true });
   o.say(`copying ${url}`);
-  trustSystemAuthorities();
   const opened = await reading(() => clone({ url, ...o.access }, o.copyTo, { commit, onProgress: copyProgress(url, o.say) }));
   if (opened.ok) return { reader: new BackupReader(opened.repository, registry), commit: opened.commit };
   throw new Failure(codes[opened.kind], `${url}: ${opened.why}`, hintOf(opened.kind, opened.cause));

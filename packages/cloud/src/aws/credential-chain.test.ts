@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { defaultTransportLimits, makeUndiciTransport } from "../http/undici-transport.ts";
+import { defaultTransportLimits, makeHttpTransport } from "../http/http-transport.ts";
 import type { CloudError, CloudProvider } from "../provider.ts";
 import { fakeDefaults } from "../testing/aws/fake.ts";
 import { makeAwsWorld, type AwsWorld } from "../testing/aws/world.ts";
@@ -175,7 +175,7 @@ describe("credentials on AWS", () => {
       await serveFake(world.fake, "", () => undefined),
       await serveFake(world.metadata, "", () => undefined),
     ];
-    const transport = makeUndiciTransport(defaultTransportLimits);
+    const transport = makeHttpTransport(defaultTransportLimits);
     const env = { HOME: home, AETHER_AWS_ENDPOINT: api.url, AETHER_AWS_METADATA_ENDPOINT: metadata.url };
     expect(await whoAmI(world.bare(env, undefined, transport))).toBe(instanceArn);
     await transport.close();

@@ -9,7 +9,7 @@ import { principalCertificate, principalKey } from "../testing/azure/principal-p
 import { azureSpec, cluster, makeAzureWorld, secretOf } from "../testing/azure/world.ts";
 import { edgePem } from "../testing/edge-pem.ts";
 import { serveFake } from "../testing/http-fake.ts";
-import { makeUndiciTransport } from "../http/undici-transport.ts";
+import { makeHttpTransport } from "../http/http-transport.ts";
 import type { AzureCredentials } from "./credentials.ts";
 
 const run = <A>(effect: Effect<A, CloudError>): Promise<A> => runPromise(effect);
@@ -161,7 +161,7 @@ describe("Azure's tokens", () => {
   it("come from the machine itself where there is one of the vendor's", async () => {
     const world = makeWorld({ machineClient: client });
     const served = await serveFake(world.fake, "", () => undefined);
-    const transport = makeUndiciTransport();
+    const transport = makeHttpTransport();
     try {
       const env = { AETHER_AZURE_METADATA_ENDPOINT: served.url, AETHER_AZURE_ENDPOINT: served.url };
       const one = world.over(transport, { credentials: { kind: "managed", client: null }, env });

@@ -2,11 +2,10 @@
  * HashiCorp Vault's KV engine, version 2, with a login by AppRole. Paths, fields and status codes are those of
  * https://developer.hashicorp.com/vault/api-docs (`auth/approle`, `auth/token`, `secret/kv/kv-v2`).
  */
-import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from "node:http";
-import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import type { Vault } from "@aether/core/secret-store/events";
 import { make as redact } from "effect/Redacted";
 import { CloudFailure, type Without } from "../failure.ts";
+import { exchange, Pool } from "../http/outbound.ts";
 import type { ProviderName, Secrets, SecretValue } from "../provider.ts";
 import { namedSecrets } from "./named-secrets.ts";
 import { secretPathGrammar } from "./secret-field.ts";
@@ -51,15 +50,13 @@ export class VaultClient {
   readonly secrets: Secrets;
   readonly #o: VaultOptions;
   readonly #now: () => number;
-  readonly #agent: HttpAgent;
+  readonly #pool = new Pool(connectionsMax);
   #token: Token | null = null;
   #refreshing: Promise<Token> | null = null;
 
   constructor(o: VaultOptions) {
     this.#o = o;
     this.#now = o.now ?? (() => performance.now());
-    const pool = { keepAlive: true, maxSockets: connectionsMax, timeout: answerMs };
-    this.#agent = o.url.startsWith("https:") ? new HttpsAgent({ ...pool, ca: o.ca }) : new HttpAgent(pool);
     this.secrets = namedSecrets({
       provider: o.provider,
       where: `in ${o.mount}/`,
@@ -84,7 +81,7 @@ export class VaultClient {
   }
 
   close(): void {
-    this.#agent.destroy();
+    this.#pool.close();
   }
 
   async #read(path: string, version: string | null, signal: AbortSignal): Promise<SecretValue> {
@@ -125,9 +122,8 @@ export class VaultClient {
   }
 
   /** No redirect is followed: the token would go with it. */
-  async #ask(method: string, path: string, token: Token | null, body?: object, outer?: AbortSignal): Promise<Answer> {
-    const { url, namespace } = this.#o;
-    const signal = AbortSignal.any([AbortSignal.timeout(answerMs), ...(outer === undefined ? [] : [outer])]);
+  async #ask(method: string, path: string, token: Token | null, body?: object, signal?: AbortSignal): Promise<Answer> {
+    const { url, namespace, ca } = this.#o;
     const headers = {
       "x-vault-request": "true",
       ...(token !== null && { "x-vault-token": token.text }),
@@ -135,16 +131,12 @@ export class VaultClient {
       ...(body !== undefined && { "content-type": "application/json" }),
     };
     try {
-      const response = await new Promise<IncomingMessage>((resolve, fail) => {
-        const send = url.startsWith("https:") ? httpsRequest : httpRequest;
-        send(`${url}/v1/${path}`, { method, headers, signal, agent: this.#agent }, resolve)
-          .on("error", fail)
-          .end(body && JSON.stringify(body));
-      });
-      return { status: response.statusCode ?? 0, body: await bodyOf(response) };
+      const limits = { withinMs: answerMs, bytesMax: answerBytesMax, signal, pool: this.#pool };
+      const answer = await exchange(`${url}/v1/${path}`, { method, headers, body: body && JSON.stringify(body), ca, ...limits });
+      return { status: answer.status, body: bodyOf(answer.body) };
     } catch (error) {
       const { code = "", message } = error as NodeJS.ErrnoException;
-      const cause = signal.aborted ? `no answer in ${answerMs / 1_000} s` : message || code;
+      const cause = code === "ETIMEDOUT" || signal?.aborted === true ? `no answer in ${answerMs / 1_000} s` : message || code;
       const remedy =
         /CERT|SIGNATURE/.test(code) && code !== "ERR_TLS_CERT_ALTNAME_INVALID" ? "; name its authority with --ca" : "";
       throw this.#unavailable(`cannot reach Vault at ${url}: ${cause.split("\n")[0]}${remedy}`);
@@ -176,15 +168,9 @@ export class VaultClient {
 }
 
 /** What is no JSON object counts as empty: a parser's message would repeat it. */
-async function bodyOf(response: IncomingMessage): Promise<Answer["body"]> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    if ((bytes += chunk.length) > answerBytesMax) throw new Error("its answer has more than 1 MiB");
-    chunks.push(chunk);
-  }
+function bodyOf(bytes: Buffer): Answer["body"] {
   try {
-    return Object(JSON.parse(Buffer.concat(chunks).toString(), asWritten)) as Answer["body"];
+    return Object(JSON.parse(bytes.toString(), asWritten)) as Answer["body"];
   } catch {
     return {};
   }

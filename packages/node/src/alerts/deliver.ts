@@ -1,10 +1,10 @@
 /** Makes one attempt to reach a receiver. A fault names codes only: an address may be a secret, and an answer may repeat one. */
-import { request as httpRequest } from "node:http";
-import { request as httpsRequest } from "node:https";
+import { open, OutboundFault } from "@aether/cloud/http/outbound";
+import { BadProxySetting } from "@aether/cloud/http/proxy";
+import { trustSystemAuthorities } from "@aether/cloud/http/system-authorities";
 import type { Target } from "@aether/core/receiver/target";
 import { jsonOf, type Notification } from "@aether/core/receiver/text";
 import { alertCommandTopic, commandMs, runAlertCommand } from "../agent/alert-command.ts";
-import { trustSystemAuthorities } from "../identity/system-authorities.ts";
 import { version } from "../process/version.ts";
 import type { Question, Reply } from "../sessions/questions.ts";
 import type { Outcome } from "./courier.ts";
@@ -59,37 +59,25 @@ const statusHints: Readonly<Record<number, string>> = {
 const codeTexts: Readonly<Record<string, string>> = {
   ECONNREFUSED: "the connection is refused",
   ENOTFOUND: "its name does not resolve",
-  ABORT_ERR: `it does not answer within ${attemptMs / 1_000} s`,
+  ETIMEDOUT: `it does not answer within ${attemptMs / 1_000} s`,
   ERR_INVALID_CHAR: "its token has characters that a header cannot carry",
 };
 
 /** Redirects are not followed: credentials go only where an operator has sent them. */
-function send({ method, url, headers, body }: OutgoingRequest, ca: string | undefined, stop: AbortSignal): Promise<void> {
+function send({ method, url, headers, body }: OutgoingRequest, ca: string | undefined, signal: AbortSignal): Promise<void> {
   const address = URL.parse(url);
   if (address === null || !["http:", "https:"].includes(address.protocol))
     throw new Error("its address is no http:// or https:// URL");
-  if (address.protocol === "https:") trustSystemAuthorities();
-  const signal = AbortSignal.any([stop, AbortSignal.timeout(attemptMs)]);
-  const options = {
-    method,
-    headers: { ...headers, "user-agent": `aether/${version}` },
-    agent: false,
-    signal,
-    ...(ca !== undefined && { ca }),
-  };
-  const status = new Promise<number>((resolve, reject) => {
-    const request = (address.protocol === "https:" ? httpsRequest : httpRequest)(address, options, (response) => {
-      resolve(response.statusCode ?? 0);
-      response.destroy();
-    });
-    request.on("error", reject).end(body);
-  });
-  return status.then(
-    (code) => {
+  const request = { method, headers: { ...headers, "user-agent": `aether/${version}` }, body, ca, signal };
+  return open(address, { ...request, withinMs: attemptMs, bytesMax: 0 }).then(
+    (answer) => {
+      const code = answer.destroy().statusCode ?? 0;
       const hint = code >= 300 && code < 400 ? "redirects are not followed" : statusHints[code];
       if (code < 200 || code >= 300) throw new Error(`it answers with status ${code}${hint === undefined ? "" : `; ${hint}`}`);
     },
-    ({ code = "no code" }: NodeJS.ErrnoException) => {
+    (error: NodeJS.ErrnoException) => {
+      const { code = "no code" } = error;
+      if (error instanceof BadProxySetting || (error instanceof OutboundFault && code === "ERR_PROXY")) throw error;
       const hint = /CERT|SIGNATURE/.test(code) ? "; for an authority of your own give --ca" : "";
       throw new Error(codeTexts[code] ?? `the request fails (${code})${hint}`);
     },

@@ -20,7 +20,6 @@ import { ownPace } from "@aether/store/pace";
 import type { Answer, EventStore } from "@aether/store/types";
 import type { Redacted } from "effect/Redacted";
 import type { Log } from "../process/log.ts";
-import { trustSystemAuthorities } from "../identity/system-authorities.ts";
 import type { Gateway } from "../gateway/gateway.ts";
 import { Runner } from "../runner/runner.ts";
 import { CatchUp, type Behind } from "./catch-up.ts";
@@ -80,7 +79,6 @@ export function startBackups(p: BackupServiceParts): BackupService {
 /** Nothing is written, mirrored or pushed until a runner calls the service's `passes`. */
 export function openBackups(p: BackupServiceParts): BackupService {
   const { cluster, settings, store, log } = p;
-  if (settings.remote?.startsWith("https:") === true && settings.remoteCa === null) trustSystemAuthorities();
   const home = new RepositoryHome(repositoryFolder(p));
   const { onLeader, anywhere } = submittersOf(p);
   const tidier = new Tidier(home, () => cutOf(p, home), log);

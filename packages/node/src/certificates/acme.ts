@@ -1,11 +1,10 @@
 /** Obtains a certificate from an ACME server with the HTTP-01 challenge (RFC 8555, sections 6, 7 and 8.3). */
 import { createPrivateKey, createPublicKey, webcrypto, type KeyObject } from "node:crypto";
-import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
-import { request } from "node:https";
+import type { IncomingHttpHeaders } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { calculateJwkThumbprint, FlattenedSign } from "jose";
+import { exchange } from "@aether/cloud/http/outbound";
 import type { AcmeServer } from "@aether/core/certificate/events";
-import { trustSystemAuthorities } from "../identity/system-authorities.ts";
 
 export interface AcmeOrder {
   readonly server: AcmeServer;
@@ -38,14 +37,13 @@ interface Reply {
   readonly body: Resource;
 }
 
-const replyCharsMax = 256 * 1024;
+const replyLimits = { withinMs: 60_000, bytesMax: 256 * 1024 };
 const noncesMax = 5;
 const pollMs = { first: 200, max: 10_000 };
 
 /** Resolves with chain and key as PEM. Rejects with the server's own words. */
 export async function obtainCertificate(order: AcmeOrder): Promise<string> {
   const { server, host } = order;
-  if (server.ca === null) trustSystemAuthorities();
   const session = new Session(order);
   const { newOrder } = await session.open();
   const placed = await session.post(newOrder, { identifiers: [{ type: "dns", value: host }] });
@@ -135,18 +133,15 @@ class Session {
     const { server, signal } = this.#order;
     if (url?.startsWith("https://") !== true) throw new Error("the ACME server's answer lacks an https URL");
     const headers = { "user-agent": "aether", ...(content !== undefined && { "content-type": "application/jose+json" }) };
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      request(url, { method, headers, signal, ca: server.ca ?? undefined }, resolve)
-        .on("error", ({ message }) => reject(new Error(`cannot reach ${new URL(url).host}: ${message}`)))
-        .end(content);
+    const request = { method, headers, body: content, signal, ca: server.ca ?? undefined, ...replyLimits };
+    const response = await exchange(url, request).catch(({ message }: Error) => {
+      throw new Error(`cannot reach ${new URL(url).host}: ${message}`);
     });
-    let text = "";
-    for await (const part of response.setEncoding("utf8"))
-      if ((text += String(part)).length > replyCharsMax) throw new Error("the ACME server's answer is too long");
+    const text = response.body.toString();
     this.#nonce = /^[\w-]+$/.exec(response.headers["replay-nonce"]?.toString() ?? "")?.[0];
     const isJson = text !== "" && response.headers["content-type"]?.includes("json") === true;
     return {
-      status: response.statusCode ?? 0,
+      status: response.status,
       headers: response.headers,
       text,
       body: isJson ? (JSON.parse(text) as Resource) : {},

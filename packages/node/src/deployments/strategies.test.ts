@@ -89,7 +89,11 @@ describe("strategies", () => {
     await site.pass(290_000);
     expect(site.split()).toBe("web-r1 25% ×1, web-r2 75% ×3");
     await site.pass(15_000);
-    expect([site.split(), site.running(), site.deployment("web.2").state]).toEqual(["web-r1 100% ×1", "web-r1 ×1", "rolled-back"]);
+    expect([site.split(), site.running(), site.deployment("web.2").state]).toEqual([
+      "web-r1 100% ×1",
+      "web-r1 ×1",
+      "rolled-back",
+    ]);
   });
 
   it("blue-green waits at its gate, reachable by the header alone, then switches in one revision", async () => {

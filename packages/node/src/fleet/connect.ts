@@ -15,7 +15,6 @@ import { makeJoins, type Joins } from "../enrolment/joins.ts";
 import { enrol } from "../enrolment/provisioner.ts";
 import { deriveCa } from "../identity/cluster-ca.ts";
 import { edgeIssuer } from "../identity/edge-issuer.ts";
-import { trustSystemAuthorities } from "../identity/system-authorities.ts";
 import { makeBalancer } from "./balancer.ts";
 import { makeCall, placesBeside } from "./calls.ts";
 import type { Cloud } from "./executor.ts";
@@ -62,7 +61,6 @@ export async function openProvider(
   const secrets = await readSecrets(fleet);
   if ("why" in secrets) return secrets;
   const env = { ...process.env, ...(secrets.providerEnv === null ? {} : reveal(secrets.providerEnv)) };
-  trustSystemAuthorities();
   const seams = processSeams(env);
   try {
     const issuer = edgeIssuer(() => deriveCa(reveal(secrets.clusterSecret), cluster.name));

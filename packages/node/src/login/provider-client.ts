@@ -1,9 +1,7 @@
 /** A member's requests to the OpenID Connect provider. It is a public client: it has no secret (RFC 8252, 8.4). */
-import { request as requestHttp, type IncomingMessage } from "node:http";
-import { request as requestHttps } from "node:https";
+import { exchange, type Answer } from "@aether/cloud/http/outbound";
 import { reject, type Reason, type Rejection } from "@aether/core/kernel/command";
 import { isSecureUrl, type OidcProvider } from "@aether/core/login/provider";
-import { trustSystemAuthorities } from "../identity/system-authorities.ts";
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -83,35 +81,20 @@ export const quote = (value: unknown): string => (JSON.stringify(value) ?? "miss
 
 /** Redirects are not followed: they could lead to plain HTTP. */
 async function send({ ca }: Trust, url: string, headers: Record<string, string>, form?: string): Promise<Reply> {
-  if (ca === undefined) trustSystemAuthorities();
-  const signal = AbortSignal.timeout(replyMs);
-  const options = { method: form === undefined ? "GET" : "POST", headers: { accept: "application/json", ...headers } };
-  const request = new URL(url).protocol === "https:" ? requestHttps : requestHttp;
-  const chunks: Buffer[] = [];
-  let status: number;
+  const request = { method: form === undefined ? "GET" : "POST", headers: { accept: "application/json", ...headers } };
+  let answer: Answer;
   try {
-    const response = await new Promise<IncomingMessage>((resolve, fail) => {
-      request(url, { ...options, ...(ca === undefined ? {} : { ca }), agent: false, signal }, resolve)
-        .on("error", fail)
-        .end(form);
-    });
-    status = response.statusCode ?? 0;
-    let bytes = 0;
-    for await (const chunk of response as AsyncIterable<Buffer>) {
-      if ((bytes += chunk.length) > replyBytesMax) throw new Error("the answer is larger than 1 MiB");
-      chunks.push(chunk);
-    }
+    answer = await exchange(url, { ...request, body: form, ca, withinMs: replyMs, bytesMax: replyBytesMax });
   } catch (error) {
     const { code = "", message } = error as NodeJS.ErrnoException;
     const said =
       code === "EPROTO" ? "the TLS handshake failed; does it speak plain HTTP on this port?" : message.replace(/;.*/s, "");
-    const why = signal.aborted ? `no answer within ${replyMs / 1_000} s` : said || code;
     const hint = /SELF_SIGNED|UNABLE_TO_/.test(code)
       ? "if the provider has a CA of its own, an operator names it with --ca FILE"
       : "check the issuer, and that the members reach it";
-    throw new LoginRefused("not_ready", `cannot read ${url}: ${why}`, hint);
+    throw new LoginRefused("not_ready", `cannot read ${url}: ${said || code}`, hint);
   }
-  const body = objectOf(Buffer.concat(chunks).toString());
+  const [status, body] = [answer.status, objectOf(answer.body.toString())];
   if (body === null && status === 200) throw new LoginRefused("not_ready", `the answer of ${url} is no JSON object`);
   return { status, body: body ?? {} };
 }

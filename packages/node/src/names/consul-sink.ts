@@ -1,5 +1,6 @@
 /** Keeps services in Consul's catalog, on one external node: https://developer.hashicorp.com/consul/api-docs/catalog. */
 import { isDeepStrictEqual } from "node:util";
+import { exchange, Pool } from "@aether/cloud/http/outbound";
 import type { Endpoint } from "@aether/core/service/endpoint";
 import type { ConsulTarget } from "@aether/core/service/feed-target";
 import { answerBytesMax, requestMs, type Sink, type SinkOptions } from "./sink.ts";
@@ -19,6 +20,8 @@ interface CatalogNode {
 
 const markKey = "aether-feed";
 const requestsAtOnce = 8;
+/** Of all feeds. Its idle connections close by themselves. */
+const connections = new Pool(requestsAtOnce);
 
 export class ConsulSink implements Sink {
   readonly #url: string;
@@ -27,7 +30,6 @@ export class ConsulSink implements Sink {
   #held: Map<string, Registration> | undefined;
 
   constructor({ url, secret }: ConsulTarget, options: SinkOptions) {
-    // fetch would repeat a bad header in its error.
     if (!/^[!-~]*$/.test(options.secret?.trim() ?? ""))
       throw new Error(`${secret} is no token: it has spaces or special characters`);
     this.#url = url;
@@ -84,27 +86,24 @@ export class ConsulSink implements Sink {
 
   async #call(path: string, body?: object): Promise<unknown> {
     const [token = "", what] = [this.#o.secret?.trim(), `Consul at ${this.#url}`];
-    const signal = AbortSignal.any([this.#o.signal, AbortSignal.timeout(requestMs)]);
-    const request = { signal, redirect: "manual", headers: token === "" ? {} : { "x-consul-token": token } } as const;
-    const [chunks, sent] = [new Array<Uint8Array>(), body && { method: "PUT", body: JSON.stringify(body) }];
-    let [status, size] = [0, 0];
-    try {
-      const response = await fetch(`${this.#url}/v1/catalog/${path}`, { ...request, ...sent });
-      status = response.status;
-      for await (const chunk of (response.body ?? []) as AsyncIterable<Uint8Array>) {
-        if ((size += chunk.length) > answerBytesMax) throw new Error("its answer has more than 64 MiB");
-        chunks.push(chunk);
-      }
-    } catch (error) {
-      const { message, cause } = error as Error;
-      throw new Error(`cannot reach ${what}: ${(cause as NodeJS.ErrnoException | undefined)?.code ?? message}`, { cause: error });
-    }
+    const { status, body: answer } = await exchange(`${this.#url}/v1/catalog/${path}`, {
+      ...(body && { method: "PUT", body: JSON.stringify(body) }),
+      headers: token === "" ? {} : { "x-consul-token": token },
+      withinMs: requestMs,
+      bytesMax: answerBytesMax,
+      signal: this.#o.signal,
+      pool: connections,
+    }).catch((error: NodeJS.ErrnoException) => {
+      throw new Error(`cannot reach ${what}: ${error.syscall === undefined ? error.message || error.code : error.code}`, {
+        cause: error,
+      });
+    });
     // The answer's text is not repeated, because it may name the token.
     if (status === 401 || status === 403)
       throw new Error(`${what} answers ${status}: the token needs node:write for ${this.#node}, and service:write`);
     if (status !== 200) throw new Error(`${what} answers ${status}; see its log`);
     try {
-      return JSON.parse(Buffer.concat(chunks).toString());
+      return JSON.parse(answer.toString());
     } catch {
       throw new Error(`${what} does not answer with JSON; is that the address of its HTTP API?`);
     }

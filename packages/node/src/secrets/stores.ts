@@ -9,7 +9,6 @@ import { secretStores } from "@aether/core/secret-store/state";
 import { result, runPromise } from "effect/Effect";
 import { value as reveal } from "effect/Redacted";
 import { isSuccess } from "effect/Result";
-import { trustSystemAuthorities } from "../identity/system-authorities.ts";
 import { SecretFault } from "./fault.ts";
 import type { SecretParts } from "./service.ts";
 
@@ -70,7 +69,6 @@ export class OutsideStores {
     }
     const known = this.#vaults.get(id)?.client;
     if (known !== undefined) return known;
-    if (vault.ca === undefined) trustSystemAuthorities();
     const provider = theCluster(world)?.row.provider ?? "local";
     const client = new VaultClient({ ...vault, provider, secretId: () => this.#lookUp(vault.secretId) });
     this.#vaults.set(id, { index, client });

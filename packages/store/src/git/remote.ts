@@ -2,6 +2,7 @@
  * Repositories elsewhere: a folder that this machine reaches, or a git server over HTTPS. The server's protocol is spoken here and not by
  * isomorphic-git, which holds whole packs in memory, blocks while it makes and reads them, and follows redirects with the credentials.
  */
+import type { Environment } from "@aether/cloud/http/outbound";
 import { isAbsolute } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -11,7 +12,6 @@ import { ObjectDamaged, type Oid } from "./object.ts";
 import { ProtocolFault } from "./pkt-line.ts";
 import { cloneHttp } from "./remote-fetch.ts";
 import { openLocal, pushLocal } from "./remote-local.ts";
-import type { Environment } from "./proxies.ts";
 import type { PushedBefore } from "./push-line.ts";
 import { Contested, Diverged, Refused, Unreachable } from "./remote-faults.ts";
 import { type HowToPush, pushHttp } from "./remote-push.ts";

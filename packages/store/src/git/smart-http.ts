@@ -1,11 +1,9 @@
 /** Requests to a git server over HTTPS: with credentials that are shown to nobody else, and a limit on every wait. */
-import { type IncomingMessage, request as httpRequest } from "node:http";
-import { Agent, request as httpsRequest } from "node:https";
-import { pipeline } from "node:stream/promises";
+import type { IncomingMessage } from "node:http";
 import type { Readable } from "node:stream";
+import { type Environment, open } from "@aether/cloud/http/outbound";
 import { type Redacted, value as reveal } from "effect/Redacted";
 import { type Advertisement, readAdvertisement } from "./pkt-line.ts";
-import { type Environment, proxiesIn } from "./proxies.ts";
 import { Refused, Unreachable, Untrusted } from "./remote-faults.ts";
 
 export interface Credentials {
@@ -124,26 +122,10 @@ async function send(remote: HttpRemote, asked: URL, body: Body | null): Promise<
     headers["authorization"] = `Basic ${Buffer.from(pair).toString("base64")}`;
   }
   if (body !== null) Object.assign(headers, { "content-type": body.type, "content-length": body.length });
-  const options = { method: body === null ? "GET" : "POST", headers, signal, timeout: idleMs };
-  const request =
-    asked.protocol === "https:"
-      ? httpsRequest(asked, { ...options, agent: new Agent({ proxyEnv: proxiesIn(env), ...(ca === null ? {} : { ca }) }) })
-      : httpRequest(asked, { ...options, agent: false });
-  let answer: IncomingMessage | null = null;
-  request.on("response", (response) => (answer = response));
-  request.on("timeout", () => {
-    // whoever reads the answer is told, or whoever waits for it
-    (answer ?? request).destroy(new Unreachable(`${shown(remote.url)} has been silent for ${idleMs} ms`));
-  });
-  const answered = new Promise<IncomingMessage>((resolve, reject) => {
-    request.on("response", resolve);
-    request.on("error", reject);
-  });
+  const request = { method: body === null ? "GET" : "POST", headers, body: body?.body, ca: ca ?? undefined, env, signal };
   try {
-    if (body === null) request.end();
-    // a server that refuses answers before it has read everything: then the answer counts, not that sending failed
-    else pipeline(body.body, request).catch((cause: Error) => void request.destroy(cause));
-    return await answered;
+    // A pack is as large as the repository, and goes to the disk. The signal has the deadline.
+    return await open(asked, { ...request, silenceMs: idleMs, withinMs: Infinity, bytesMax: Infinity });
   } catch (cause) {
     throw unreachable({ where: shown(remote.url), signal }, cause);
   }
@@ -156,6 +138,8 @@ export function unreachable({ where, signal }: { readonly where: string; readonl
   if (reason instanceof Error)
     return new Unreachable(reason.name === "TimeoutError" ? `${where} took longer than it may` : reason.message, { cause });
   const { code = "", message } = cause as NodeJS.ErrnoException;
+  if (code === "ERR_PROXY_SETTING") return new Refused(message);
+  if (code === "ETIMEDOUT") return new Unreachable(`${where}: ${message}`, { cause });
   const what = message.includes(code) ? message : `${code}, ${message}`;
   if (!untrusted.test(code)) return new Unreachable(`${where} was not reached, or not to the end: ${what}`, { cause });
   return new Untrusted(`no authority that is trusted here has signed the certificate of ${where}: ${what}`, { cause });

@@ -4,7 +4,7 @@ import type { Environment } from "../../aws/credentials.ts";
 import { makeAwsProvider, type AwsOptions, type AwsSeams } from "../../aws.ts";
 import { makeAccountLimits } from "../../http/rate-limiter.ts";
 import type { Transport } from "../../http/transport.ts";
-import { defaultTransportLimits, makeUndiciTransport } from "../../http/undici-transport.ts";
+import { defaultTransportLimits, makeHttpTransport } from "../../http/http-transport.ts";
 import { nodeLabels } from "../../labels.ts";
 import type { CloudProvider, Instance, InstanceSpec } from "../../provider.ts";
 import type { EdgePlace, EdgeWorld } from "../edge-conformance.ts";
@@ -104,7 +104,7 @@ const edgePlace = (fake: FakeEc2): EdgePlace => ({
 export async function makeServedAwsWorld(): Promise<AwsWorld> {
   const world = makeAwsWorld();
   const served = await serveFake(world.fake, "", noFaults);
-  const transport = makeUndiciTransport(defaultTransportLimits);
+  const transport = makeHttpTransport(defaultTransportLimits);
   const client = (): CloudProvider => provider(world.clock, 1, transport, { env: { AETHER_AWS_ENDPOINT: served.url } });
   return {
     ...world,

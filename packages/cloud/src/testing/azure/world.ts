@@ -6,7 +6,7 @@ import { vaultNameOf } from "../../azure/secrets.ts";
 import { makeAzureProvider } from "../../azure.ts";
 import { makeAccountLimits } from "../../http/rate-limiter.ts";
 import type { HttpRequest, Transport } from "../../http/transport.ts";
-import { defaultTransportLimits, makeUndiciTransport } from "../../http/undici-transport.ts";
+import { defaultTransportLimits, makeHttpTransport } from "../../http/http-transport.ts";
 import { nodeLabels } from "../../labels.ts";
 import type { CloudProvider, Instance, InstanceSpec } from "../../provider.ts";
 import type { EdgePlace, EdgeWorld } from "../edge-conformance.ts";
@@ -123,7 +123,7 @@ export async function makeServedWorld(
   const served = await serveFake({ handle: (request) => world.fake.handle(seen(request)), refusal }, "", plan);
   const management = await between(served.url);
   host = new URL(management).host;
-  const transports = [0, 1].map(() => makeUndiciTransport({ ...defaultTransportLimits, exchangeMs }));
+  const transports = [0, 1].map(() => makeHttpTransport({ ...defaultTransportLimits, exchangeMs }));
   const env = { AETHER_AZURE_ENDPOINT: served.url, AETHER_AZURE_MANAGEMENT_ENDPOINT: management };
   const [one, another] = transports.map((transport) => provider(world.clock, world.files, 1, transport, { env }));
   if (one === undefined || another === undefined) throw new Error("two clients");

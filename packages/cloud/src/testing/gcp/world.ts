@@ -3,7 +3,7 @@ import { make as redact } from "effect/Redacted";
 import { makeGcpProvider, type GcpOptions, type GcpSeams } from "../../gcp.ts";
 import { makeAccountLimits } from "../../http/rate-limiter.ts";
 import type { Transport } from "../../http/transport.ts";
-import { defaultTransportLimits, makeUndiciTransport } from "../../http/undici-transport.ts";
+import { defaultTransportLimits, makeHttpTransport } from "../../http/http-transport.ts";
 import { nodeLabels } from "../../labels.ts";
 import type { CloudProvider, Instance, InstanceSpec } from "../../provider.ts";
 import type { EdgeWorld } from "../edge-conformance.ts";
@@ -114,7 +114,7 @@ export async function makeServedWorld(
 ): Promise<GcpWorld> {
   const world = makeGcpWorld();
   const served = await serveFake(world.fake, "", plan);
-  const transports = [0, 1].map(() => makeUndiciTransport({ ...defaultTransportLimits, exchangeMs }));
+  const transports = [0, 1].map(() => makeHttpTransport({ ...defaultTransportLimits, exchangeMs }));
   const env = { HOME: "/home/ann", AETHER_GCP_ENDPOINT: served.url, AETHER_GCP_COMPUTE_ENDPOINT: await between(served.url) };
   const [one, another] = transports.map((transport, at) => provider(world.clock, at + 1, transport, { env }));
   if (one === undefined || another === undefined) throw new Error("two clients");

@@ -4,7 +4,7 @@ import { makeHetznerProvider, type HetznerOptions, type HetznerSeams } from "../
 import { bootMs } from "../../hetzner/server.ts";
 import { makeAccountLimits } from "../../http/rate-limiter.ts";
 import type { Transport } from "../../http/transport.ts";
-import { defaultTransportLimits, makeUndiciTransport } from "../../http/undici-transport.ts";
+import { defaultTransportLimits, makeHttpTransport } from "../../http/http-transport.ts";
 import { nodeLabels } from "../../labels.ts";
 import type { CloudProvider, Instance, InstanceSpec, MachineSpec } from "../../provider.ts";
 import type { EdgePlace, EdgeWorld } from "../edge-conformance.ts";
@@ -104,7 +104,7 @@ export async function makeServedWorld(
   const world = makeHetznerWorld();
   const served = await serveFake(world.fake, "/v1", plan);
   const url = await between(served.url);
-  const transports = [0, 1].map(() => makeUndiciTransport({ ...defaultTransportLimits, exchangeMs }));
+  const transports = [0, 1].map(() => makeHttpTransport({ ...defaultTransportLimits, exchangeMs }));
   const [one, another] = transports.map((transport) =>
     provider(world.clock, 1, transport, { ...options, env: Object.assign(world.env, { AETHER_HETZNER_ENDPOINT: url }) }),
   );

@@ -2,7 +2,7 @@
 import { make as redact } from "effect/Redacted";
 import { makeAccountLimits } from "../../http/rate-limiter.ts";
 import type { Transport } from "../../http/transport.ts";
-import { defaultTransportLimits, makeUndiciTransport } from "../../http/undici-transport.ts";
+import { defaultTransportLimits, makeHttpTransport } from "../../http/http-transport.ts";
 import { nodeLabels } from "../../labels.ts";
 import type { CloudProvider, InstanceSpec } from "../../provider.ts";
 import type { CloudWorld } from "../conformance.ts";
@@ -54,7 +54,7 @@ export function makeTinyWorld(seed = 1): TinyWorld {
 export async function makeServedTinyWorld(): Promise<TinyWorld> {
   const world = makeTinyWorld();
   const served = await serveFake(world.fake, "", noFaults);
-  const transport = makeUndiciTransport(defaultTransportLimits);
+  const transport = makeHttpTransport(defaultTransportLimits);
   const client = (): CloudProvider => provider(world.clock, 1, transport, { AETHER_TINY_ENDPOINT: served.url });
   return {
     ...world,

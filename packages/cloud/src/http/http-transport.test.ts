@@ -6,10 +6,10 @@ import type { HttpRequest } from "./transport.ts";
 import {
   connectMsTo,
   defaultTransportLimits,
-  makeUndiciTransport,
+  makeHttpTransport,
   type TransportLimits,
-  type UndiciTransport,
-} from "./undici-transport.ts";
+  type HttpTransport,
+} from "./http-transport.ts";
 
 const never = new AbortController().signal;
 
@@ -21,7 +21,7 @@ describe("the transport", () => {
   });
 
   let server: Server | null = null;
-  let transport: UndiciTransport | null = null;
+  let transport: HttpTransport | null = null;
   afterEach(async () => {
     await transport?.close();
     server?.closeAllConnections();
@@ -35,7 +35,7 @@ describe("the transport", () => {
     return new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`);
   };
   const send = (url: URL, limits: Partial<TransportLimits> = {}, rest: Partial<HttpRequest> = {}, signal = never) => {
-    transport = makeUndiciTransport({ ...defaultTransportLimits, ...limits });
+    transport = makeHttpTransport({ ...defaultTransportLimits, ...limits });
     return transport.send({ method: "GET", url, headers: {}, body: null, ...rest }, signal);
   };
 

@@ -1,5 +1,5 @@
 /** Proxies as git and curl read them from the environment. */
-import { Refused } from "./remote-faults.ts";
+import { Refused } from "../../src/git/remote-faults.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

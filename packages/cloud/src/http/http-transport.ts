@@ -1,0 +1,87 @@
+/** The transport to vendors and registries, over the outbound client. */
+import { isLoopback, isMetadataHost } from "./endpoints.ts";
+import { exchange, Pool, type Answer } from "./outbound.ts";
+import type { HttpResponse, Outcome, Transport } from "./transport.ts";
+
+export interface TransportLimits {
+  readonly connectMs: number;
+  /** From the first byte sent to the last byte received. */
+  readonly exchangeMs: number;
+  readonly responseBytesMax: number;
+  /** Connections to one origin; more requests wait their turn inside the exchange's time. */
+  readonly connections: number;
+}
+
+export const defaultTransportLimits: TransportLimits = {
+  connectMs: 10_000,
+  exchangeMs: 60_000,
+  responseBytesMax: 16 * 1024 * 1024,
+  connections: 16,
+};
+
+/** Next door an answer comes at once or never: away from a vendor's machines nobody has the metadata service's address. */
+const metadataConnectMs = 1_000;
+
+/** How long a connection to this address may take to come about. */
+export const connectMsTo = (url: URL, { connectMs }: TransportLimits): number =>
+  isMetadataHost(url) ? Math.min(connectMs, metadataConnectMs) : connectMs;
+
+export interface HttpTransport extends Transport {
+  readonly close: () => Promise<void>;
+}
+
+/** `ca` (PEM) is trusted in place of the system's authorities: for a private gateway. */
+export function makeHttpTransport(limits: TransportLimits = defaultTransportLimits, ca?: string): HttpTransport {
+  const pool = new Pool(limits.connections);
+  const { exchangeMs: withinMs, responseBytesMax: bytesMax } = limits;
+  return {
+    send: async ({ url, method, headers, body }, signal) => {
+      // Endpoints say so already; a URL that came another way must not carry a token in clear.
+      if (url.protocol !== "https:" && !isLoopback(url) && !isMetadataHost(url))
+        throw new Error(`a request to ${url.origin} without TLS`);
+      const bounds = { withinMs, bytesMax, connectMs: connectMsTo(url, limits), signal };
+      try {
+        const answer = await exchange(url, { method, headers, body: body ?? undefined, ca, pool, ...bounds });
+        return { kind: "answered", response: toResponse(answer) };
+      } catch (error) {
+        signal.throwIfAborted();
+        return unanswered(error, url, bytesMax);
+      }
+    },
+    close: () => Promise.resolve(pool.close()),
+  };
+}
+
+function toResponse({ status, headers, body }: Answer): HttpResponse {
+  const joined = Object.entries(headers).map(([name, value = ""]) => [name, [value].flat().join(", ")] as const);
+  return { status, headers: Object.fromEntries(joined), body };
+}
+
+/** Failures before a byte of the request has left: no connection, no name, no trust. Of all others nobody knows. */
+const neverSent: ReadonlySet<string> = new Set([
+  "ECONNREFUSED",
+  "ENOTFOUND",
+  "EAI_AGAIN",
+  "EHOSTUNREACH",
+  "ENETUNREACH",
+  "ERR_CONNECT_TIMEOUT",
+  "ERR_PROXY",
+  "ERR_PROXY_SETTING",
+  "CERT_HAS_EXPIRED",
+  "CERT_NOT_YET_VALID",
+  "DEPTH_ZERO_SELF_SIGNED_CERT",
+  "SELF_SIGNED_CERT_IN_CHAIN",
+  "UNABLE_TO_GET_ISSUER_CERT_LOCALLY",
+  "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
+  "ERR_TLS_CERT_ALTNAME_INVALID",
+]);
+
+function unanswered(error: unknown, { host }: URL, bytesMax: number): Outcome {
+  if (!(error instanceof Error)) throw error;
+  const code = "code" in error && typeof error.code === "string" ? error.code : null;
+  // Without a code it is no failure of the network but of ours.
+  if (code === null || error instanceof TypeError) throw error;
+  if (code === "ERR_TOO_LARGE") return { kind: "oversized", bytesMax };
+  const message = /TIME(D?OUT)/.test(code) ? `${host}: ${error.message}` : error.message || code;
+  return { kind: "unanswered", maybeApplied: !neverSent.has(code), code, message };
+}

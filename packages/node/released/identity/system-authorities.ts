@@ -1,0 +1,1 @@
+export { trustSystemAuthorities } from "@aether/cloud/http/system-authorities";
