@@ -78,7 +78,7 @@ const callers: readonly (readonly [string, string, () => Promise<unknown>])[] = 
     "GET /v1/catalog/node/aether-c-f?consistent",
     () => new ConsulSink({ url: url("http") } as never, { owner: "c/f", secret: undefined, signal }).sync([]),
   ],
-  ["a registry", "HEAD /v2/app/manifests/1", () => trusting(() => pinImage(`${host()}/app:1`, { HOME: folder }))],
+  ["a registry", "GET /v2/app/manifests/1", () => trusting(() => pinImage(`${host()}/app:1`, { HOME: folder }))],
   [
     "a cloud's API",
     "GET /v1/servers",
@@ -117,7 +117,10 @@ describe.skipIf(!canRun)("behind a proxy", { timeout: 30_000 }, () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), "aether-outbound-"));
     const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -out cert -subj /CN=service";
-    execFileSync("openssl", `${request} -addext subjectAltName=DNS:service.example.test`.split(" "), { cwd: folder, stdio: "ignore" });
+    execFileSync("openssl", `${request} -addext subjectAltName=DNS:service.example.test`.split(" "), {
+      cwd: folder,
+      stdio: "ignore",
+    });
     ca = readFileSync(join(folder, "cert"), "utf8");
     const answer: RequestListener = ({ method, url: path, headers }, response) => {
       seen.push(`${method} ${path}${headers["proxy-authorization"] === undefined ? "" : " with the proxy's password"}`);
@@ -153,7 +156,10 @@ describe.skipIf(!canRun)("behind a proxy", { timeout: 30_000 }, () => {
 
   it("loopback does not", async () => {
     const via = async (address: string) => (await exchange(address, limits)).body.toString();
-    expect([await via(url("http")), await via(`http://127.0.0.1:${ports.http}`)]).toEqual([expect.stringContaining("tinyproxy"), ""]);
+    expect([await via(url("http")), await via(`http://127.0.0.1:${ports.http}`)]).toEqual([
+      expect.stringContaining("tinyproxy"),
+      "",
+    ]);
   });
 
   it("a server's certificate is checked all the same", async () => {
