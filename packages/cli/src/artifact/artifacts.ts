@@ -36,6 +36,12 @@ export async function uploadArtifact(connection: Connection, shell: Shell, path:
   return { digest, name: file };
 }
 
+/** `use` gets the file itself, or the packed folder. */
+export async function withFileOf<T>(path: string, use: (file: string) => Promise<T>): Promise<T> {
+  const isFolder = (await stat(path).catch(() => undefined))?.isDirectory() === true;
+  return isFolder ? (await import("./pack.ts")).withPackedFolder(path, use) : use(path);
+}
+
 /** `reference`: NAME, NAME:VERSION or a digest. */
 export async function resolveArtifact({ api }: Pick<Connection, "api">, reference: string): Promise<ArtifactFile> {
   const { digest, file } = await api.call<ArtifactShown>("GET", artifactPath(reference));

@@ -7,15 +7,17 @@ const artifact = { name: "artifact", about: "NAME, NAME:VERSION, or at least 12 
 export const artifactCommands: readonly CommandSpec[] = [
   {
     path: ["artifact", "upload"],
-    summary: "Store a program or an image on the members",
+    summary: "Store a program, a folder or an image on the members",
     about:
       "It exists once a majority of the members have it on disk. A version never\n" +
-      "changes its content. To resume an interrupted upload, run it again.",
+      "changes its content. To resume an interrupted upload, run it again.\n" +
+      "A folder is packed without .git, .env and what its .aetherignore names.",
     examples: [
       { line: "aether artifact upload my-service-1.2.0.jar", about: "as my-service:1.2.0" },
+      { line: "aether artifact upload ./api --version 1.4", about: "a folder, as api:1.4" },
       { line: "aether artifact upload a.img --name os --version 13", about: "" },
     ],
-    args: [{ name: "file", about: "the file to upload", completion: "file" }],
+    args: [{ name: "file", about: "the file or folder to upload", completion: "file" }],
     flags: [
       { name: "name", kind: "text", placeholder: "NAME", about: "its name (from the file's name)" },
       { name: "version", kind: "text", placeholder: "VERSION", about: "its version (from the file's name, else its digest)" },

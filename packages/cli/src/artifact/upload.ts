@@ -5,7 +5,7 @@ import type { Run } from "../shell/command.ts";
 import { exit, usage } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
-import { uploadFile } from "./artifacts.ts";
+import { uploadFile, withFileOf } from "./artifacts.ts";
 
 /** `aether artifact upload FILE`. */
 export const run: Run = async (call, shell) => {
@@ -15,7 +15,7 @@ export const run: Run = async (call, shell) => {
     throw usage(`--${flag} ${JSON.stringify(word)} is not possible`, `use ${tagWord.expected}`);
   });
   const done = await withAgents(call, shell, (connection) =>
-    uploadFile(connection, shell, call.arg("file"), { name, version, temporary: false }),
+    withFileOf(call.arg("file"), (file) => uploadFile(connection, shell, file, { name, version, temporary: false })),
   );
   for (const { node, why } of done.copies)
     if (why !== undefined) shell.err(`note: ${node} gets its copy later: ${printable(why)}\n`);

@@ -41,6 +41,7 @@ export const beside = (path: string, written: string): string => resolve(dirname
 export const surroundingsOf = (path: string, env: Surroundings["env"]): Surroundings => ({
   env,
   isFile: (written) => isFile(beside(path, written)),
+  isFolder: (written) => isFolder(beside(path, written)),
   readText: (written) => readText(beside(path, written)),
 });
 
@@ -61,8 +62,10 @@ export function faultsFailure(path: string, errors: readonly ConfigError[], page
 
 const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
 
+const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();
+
 function readText(path: string): ReturnType<Surroundings["readText"]> {
-  if (!isFile(path)) return { cause: "there is no such file" };
+  if (!isFile(path)) return { cause: isFolder(path) ? "it is a folder" : "there is no such file" };
   try {
     if (statSync(path).size > specBytesMax) return { cause: "it is too large for a spec" };
     const decoded = decodeText(readFileSync(path));

@@ -4,7 +4,9 @@ import type { ParsedWorkload, Source } from "@aether/core/workload-file/parse";
 import { kindOf, toSpec, type Pinned } from "@aether/core/workload-file/to-spec";
 import type { WorkloadSpec } from "@aether/core/workload-spec/spec";
 import { digestOfFile } from "@aether/node/agent/artifact-folder";
-import { resolveArtifact, uploadArtifact } from "../artifact/artifacts.ts";
+import { resolveArtifact, uploadArtifact, withFileOf } from "../artifact/artifacts.ts";
+import { readProcessors } from "../artifact/processors.ts";
+import { expectCommand, expectRunnable, type Processors } from "../artifact/runnable.ts";
 import type { Connection } from "../context/connection.ts";
 import { ownTenant } from "../identity/person.ts";
 import { Failure } from "../shell/failure.ts";
@@ -16,9 +18,11 @@ export async function pinnedSpec(
   shell: Shell,
   uploads: boolean,
 ): Promise<WorkloadSpec> {
-  const pin = async ({ from, text }: Source): Promise<Pinned["image"]> => {
-    if (from === "file")
-      return uploads ? uploadArtifact(connection, shell, text) : { digest: await digestOfFile(text), name: basename(text) };
+  const pinFile = async (path: string) =>
+    uploads ? uploadArtifact(connection, shell, path) : { digest: await digestOfFile(path), name: basename(path) };
+  const processors = () => readProcessors(connection.api, toSpec(file, {}).constraints.pool);
+  const pin = async ({ key, from, text }: Source): Promise<Pinned["image"]> => {
+    if (from === "file") return key === "artifact" ? withRunnable(file, text, processors, pinFile) : pinFile(text);
     if (from === "registry") return { reference: await (await import("../registry/pin-image.ts")).pinImage(text, shell.env) };
     return resolveArtifact(connection, text).catch((error: unknown) => {
       if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
@@ -32,5 +36,25 @@ export async function pinnedSpec(
   for (const source of sources.toSorted((a, b) => Number(a.from === "file") - Number(b.from === "file")))
     Object.assign(pinned, { [source.key]: await pin(source) });
   const tenant = await ownTenant(connection.context);
-  return { ...(tenant !== undefined && { tenant }), ...toSpec(file, pinned) };
+  const spec = toSpec(file, pinned);
+  if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack === false);
+  return { ...(tenant !== undefined && { tenant }), ...spec };
 }
+
+/** What a dry run can tell of a local artifact without a cluster. */
+export async function checkLocalArtifact({ file, sources }: ParsedWorkload): Promise<void> {
+  const path = sources.find(({ key, from }) => key === "artifact" && from === "file")?.text;
+  if (path !== undefined)
+    await withRunnable(
+      file,
+      path,
+      async () => null,
+      async () => undefined,
+    );
+}
+
+const withRunnable = <T>(file: ParsedWorkload["file"], path: string, processors: Processors, use: (path: string) => Promise<T>) =>
+  withFileOf(path, async (packed) => {
+    await expectRunnable(toSpec(file, { artifact: { digest: "", name: basename(packed) } }).template, packed, processors);
+    return use(packed);
+  });

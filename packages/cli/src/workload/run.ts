@@ -11,7 +11,7 @@ import type { Shell } from "../shell/shell.ts";
 import { askWorkload } from "./change.ts";
 import { readWorkloadFile } from "./file.ts";
 import { followStart } from "./follow.ts";
-import { pinnedSpec } from "./pin.ts";
+import { checkLocalArtifact, pinnedSpec } from "./pin.ts";
 import { changedFields, factLines, specFacts } from "./spec-text.ts";
 import { withWorkloads } from "./with-workloads.ts";
 
@@ -41,8 +41,10 @@ const declare = (parsed: ParsedWorkload, call: Invocation, shell: Shell): Promis
 /** Without a cluster it checks the file alone. */
 async function dryRun(parsed: ParsedWorkload, call: Invocation, shell: Shell): Promise<void> {
   const { name } = parsed;
-  if ((await readContexts(shell.home)).contexts.length === 0)
+  if ((await readContexts(shell.home)).contexts.length === 0) {
+    await checkLocalArtifact(parsed);
     return printResult(call, shell, { name }, `the file of ${name} is valid; there is no cluster to compare it with`);
+  }
   await withWorkloads(call, shell, async (connection) => {
     const spec = await pinnedSpec(parsed, connection, shell, false);
     const before = await readWorkload(connection.api, name).catch((error: unknown) => {

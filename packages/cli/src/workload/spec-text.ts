@@ -21,6 +21,9 @@ const pairs = (labels: WorkloadSpec["labels"], sign = "="): string[] => Object.e
 const fileText = (file: Template["image"]): string | undefined =>
   file && ("reference" in file ? file.reference : `${file.name} (${file.digest.slice(0, 19)})`);
 
+const commandText = (words: readonly string[]): string =>
+  words.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quoted(word))).join(" ");
+
 export function specFacts({ type, schedule, tenant, labels, priority, spread, constraints, template }: WorkloadSpec): Facts {
   const placing = [
     `pool ${constraints.pool}`,
@@ -37,8 +40,9 @@ export function specFacts({ type, schedule, tenant, labels, priority, spread, co
       .join(", "),
     schedule: schedule && `${schedule.cron} (${schedule.timeZone})`,
     image: fileText(template.image),
-    artifact: fileText(template.artifact),
-    command: template.command.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quoted(word))).join(" "),
+    artifact: template.unpack ? `${fileText(template.artifact)}, unpacked` : fileText(template.artifact),
+    init: template.init && commandText(template.init.command),
+    command: commandText(template.command),
     user: template.user,
     resources: resourcesText(template.resources),
     placing: placing.flat().join(", "),

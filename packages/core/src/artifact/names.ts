@@ -19,7 +19,10 @@ export const tagText = ({ name, version }: { readonly name: string; readonly ver
 
 /** "my-service-1.2.0.jar" gives my-service and 1.2.0. A version has a dot, or is a final number. */
 export function tagOfFile(file: string): { readonly name: string; readonly version: string | undefined } {
-  const stem = file.replace(/(?<=.)(?:\.(?:tar|img|raw|qcow2|cpio|oci))*\.(?!rc\d)(?:[a-z][a-z0-9]{0,7}|7z)$/i, "");
+  const stem = file.replace(
+    /(?<=.)(?:\.(?:tar|img|raw|qcow2|cpio|oci|folder(?=\.tar$)))*\.(?!rc\d)(?:[a-z][a-z0-9]{0,7}|7z)$/i,
+    "",
+  );
   const [, name = stem, version] = /^(.+?)(?<!x86)[-_ ]v?(\d+\.\d.*|\d[\d-]*)$/i.exec(stem) ?? [];
   return { name: wordOf(name) || "file", version: version === undefined ? undefined : wordOf(version) };
 }

@@ -101,8 +101,18 @@ function checkFile({ name, file, sources }: ParsedWorkload, around: Surroundings
       reader.fault(["files", at, "content"], "the file has no content", 'write content = "TEXT", or source = "./FILE"');
   }
   for (const { key, from, text } of sources) {
-    if (from === "file" && !around.isFile(text))
+    if (from !== "file" || around.isFile(text)) continue;
+    if (around.isFolder?.(text) !== true)
       reader.fault([key], `there is no file ${text}`, "write its path relative to the workload file");
+    else if (key !== "artifact")
+      reader.fault([key], `${text} is a folder`, `name one file; a process takes a folder as its artifact`);
+    else if (file.unpack === false) reader.fault(["unpack"], "a folder is always unpacked", "leave unpack out");
+    else if (lacks(file.command, "command"))
+      reader.fault(
+        [key],
+        `${text} is a folder, and no command says what in it to run`,
+        'for example: command = ["python3", "app.py"]',
+      );
   }
   for (const [key, words = []] of Object.entries({
     command: file.command,

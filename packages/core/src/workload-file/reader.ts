@@ -22,6 +22,7 @@ import {
 export interface Surroundings {
   readonly env: ReferenceSources["env"];
   readonly isFile: (path: string) => boolean;
+  readonly isFolder?: (path: string) => boolean;
   /** The text, or why it cannot be read. */
   readonly readText: (path: string) => string | { readonly cause: string };
 }
@@ -157,6 +158,12 @@ export class Reader {
   }
 
   #included(source: string, key: Key, path: Path): unknown {
+    if (this.#around.isFolder?.(source) === true)
+      return this.fault(
+        path,
+        `${source} is a folder`,
+        `name one text file, or ship the folder: artifact = ${JSON.stringify(source)}`,
+      );
     const text = this.#around.readText(source);
     if (typeof text !== "string")
       return this.fault(path, `cannot read ${source}: ${text.cause}`, "name a small text file, relative to the workload file");

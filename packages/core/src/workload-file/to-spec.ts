@@ -1,4 +1,5 @@
 /** From a decoded file to the stored spec: this is where defaults are filled in. */
+import { unpacksByDefault } from "../workload-spec/archives.ts";
 import { isPortable } from "../workload-spec/lease.ts";
 import type { Template, WorkloadSpec } from "../workload-spec/spec.ts";
 import { backupPolicyOf } from "./backup-section.ts";
@@ -40,6 +41,7 @@ export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
   const type = file.type ?? (cron === undefined ? "service" : "job");
   // The key failure_domain stands for the label failure-domain, and so does this value.
   const by = file.spread?.replace(/^failure_domain$/, "failure-domain") ?? (strict ? "node" : undefined);
+  const template = templateOf(file, pinned, type === "job");
   return {
     type,
     replicas: file.replicas ?? 1,
@@ -57,7 +59,7 @@ export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
     ...(by !== undefined && { spread: { by, strict } }),
     maxUnavailable: file.max_unavailable ?? 1,
     ...given({ onSecretChange: file.on_secret_change }),
-    template: templateOf(file, pinned, type === "job"),
+    template: (file.unpack ?? unpacksByDefault(template)) ? { ...template, unpack: true } : template,
     ...(file.backup && { backup: backupPolicyOf(file.backup, (written) => cronNicknames.get(written) ?? written) }),
   };
 }

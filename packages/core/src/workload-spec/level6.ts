@@ -7,6 +7,7 @@ import type { Template, WorkloadSpec } from "./spec.ts";
 type Keys<T> = Readonly<Record<string, (value: T) => boolean>>;
 
 const templateKeys: Keys<Template> = {
+  "a folder or archive to unpack": ({ unpack }) => unpack !== undefined,
   "[init]": ({ init }) => init !== undefined,
   "${ports:…}, ${volumes:…}, ${instance:…} or ${services:…}": ({ references }) => references !== undefined,
   "[readiness]": ({ readiness }) => readiness !== undefined,

@@ -26,7 +26,18 @@ export const jsonBytes = (value: unknown): number => Buffer.byteLength(JSON.stri
 export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
   if (jsonBytes(spec) > specBytesMax)
     return [fault([], `the spec has more than ${specBytesMax / 1024} KiB`, "move large files into an artifact")];
-  const rules = [kindFaults, initFaults, machineFaults, portFaults, pathFaults, textFaults, checkFaults, timeFaults, needFaults];
+  const rules = [
+    kindFaults,
+    initFaults,
+    unpackFaults,
+    machineFaults,
+    portFaults,
+    pathFaults,
+    textFaults,
+    checkFaults,
+    timeFaults,
+    needFaults,
+  ];
   const ofTemplate = rules.flatMap((rule) => [...rule(spec.template)]);
   return [
     ...typeFaults(spec),
@@ -83,6 +94,13 @@ function* kindFaults({ kind, command, user, artifact, image, mounts, vm }: Templ
     if (file !== undefined && "name" in file && !isPlainPart(file.name))
       yield fault(key === "artifact" || key === "image" ? [key] : ["vm", key], `the ${key}'s name is no file name`, "rename it");
   }
+}
+
+function* unpackFaults({ unpack, artifact, command }: Template): Faults {
+  if (unpack === undefined) return;
+  if (artifact === undefined) yield fault(["unpack"], "there is no artifact to unpack", "leave unpack out");
+  else if (command.length === 0)
+    yield fault(["unpack"], "no command says what in it to run", 'for example: command = ["bin/start"]');
 }
 
 function* initFaults({ kind, command, init }: Template): Faults {

@@ -104,6 +104,8 @@ export const Template = Schema.Struct({
   user: optional(User),
   /** A process finds it in its working folder. */
   artifact: optional(ArtifactFile),
+  /** The artifact is an archive, whose entries it finds there too. Feature level 6. */
+  unpack: optional(Schema.Literal(true)),
   /** An artifact (OCI archive, disk image), or "host/repository@sha256:…". */
   image: optional(Schema.Union([ArtifactFile, Schema.Struct({ reference: text(512) })])),
   resources: Resources,

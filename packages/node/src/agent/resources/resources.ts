@@ -5,7 +5,7 @@ import type { Assignment } from "@aether/core/placement/assignment";
 import type { Storage } from "@aether/core/workload-spec/storage";
 import { artifactsOf } from "@aether/core/workload-spec/artifacts";
 import type { NodeNames } from "../names/node-names.ts";
-import { accountOf } from "../runtime/account.ts";
+import { accountOf, opensFolder } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
 import { fillText } from "../runtime/references.ts";
 import type { Inputs, Task } from "../runtime/runtime.ts";
@@ -44,11 +44,21 @@ export class Resources {
     const lack = await this.#s.lackOf(runtimeNameOf(assignment));
     if (lack !== null) throw new Error(lack);
     const account = template.kind === "process" ? await accountOf(template.user) : undefined;
+    const isOpen = account === undefined && (await opensFolder(template));
     const artifacts: Record<string, string> = {};
     for (const { digest } of artifactsOf(template)) artifacts[digest] = await this.#s.fetchArtifact(digest, signal);
     const volumes = await attachVolumes(this.#s, assignment);
     const [host, ports] = [await this.#s.address(), await this.ports.assign(id, template)];
-    return { ...assignment, ...this.#s.store.placeOf(id), host, ports, artifacts, volumes, ...(account && { account }) };
+    return {
+      ...assignment,
+      ...this.#s.store.placeOf(id),
+      host,
+      ports,
+      artifacts,
+      volumes,
+      ...(account && { account }),
+      ...(isOpen && { isOpen }),
+    };
   }
 
   awaitedService = (task: Task): string | undefined => this.#s.names.awaitedBy(task);
@@ -71,7 +81,7 @@ export class Resources {
       await rm(source, { force: true });
       await writeFile(source, fileWithSecrets(fillText(task, content), task.tenant, secrets.read), { mode: 0o600 });
       // All users can pass through the run folder of such a task.
-      await chmod(source, task.account ? mode & 0o700 : mode);
+      await chmod(source, task.account || task.isOpen ? mode & 0o700 : mode);
       files.push({ path, source, mode });
     }
     const userData = task.template.vm?.userData;

@@ -2,6 +2,7 @@
 import { chmod, mkdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { quoted } from "@aether/core/text/shell-quote";
+import type { Template } from "@aether/core/workload-spec/spec";
 import { textIn } from "../telemetry/reading.ts";
 import { runPath } from "./launcher.ts";
 import { withReadOnlyVolumes } from "./read-only.ts";
@@ -31,10 +32,24 @@ export const lackOfUser = (user?: string): Promise<string | null> =>
     accountOf(user).then((account) => account && runTool("unshare", ["--mount", "setpriv", ...switchOptions(account), "true"])),
   );
 
+/**
+ * Whether a process of root gets its folder at a path that children which drop privileges can pass, as nginx's workers do. That path exists
+ * only in its own mount namespace. Workloads of earlier releases may hand theirs to a daemon of the node, so they keep the real one.
+ */
+export async function opensFolder({ kind, references, unpack }: Template): Promise<boolean> {
+  if (kind !== "process" || (references ?? unpack) === undefined || process.getuid?.() !== 0) return false;
+  return (await obstacleOf(runTool("unshare", ["--mount", "true"]))) === null;
+}
+
+/** A volume without an owner or mode is closed to other users anyway, and keeps its lasting path. */
+const isMounted = ({ account, isOpen, template }: Task, name: string): boolean =>
+  account !== undefined ||
+  (isOpen === true && template.volumes.some((each) => each.name === name && (each.owner ?? each.mode) !== undefined));
+
 /** The working folder and the volumes as the process sees them. Another user cannot pass through the agent's data folder. */
-export const homeOf = (task: Task): string => (task.account ? join(runPath(task), "work") : workFolderOf(task));
+export const homeOf = (task: Task): string => (task.account || task.isOpen ? join(runPath(task), "work") : workFolderOf(task));
 export const volumePathOf = (task: Task, name: string): string =>
-  task.account ? join(runPath(task), `volume-${name}`) : (task.volumes[name]?.path ?? "");
+  isMounted(task, name) ? join(runPath(task), `volume-${name}`) : (task.volumes[name]?.path ?? "");
 
 /** Gives the user its folders, and makes their mount points. chown follows no link, and changes the top of a tree last. */
 export async function handOver(task: Task, { uid, gid }: Account, runFolder: string): Promise<void> {
@@ -45,17 +60,29 @@ export async function handOver(task: Task, { uid, gid }: Account, runFolder: str
   }
 }
 
+/** Makes the mount points of an open task. */
+export async function openUp(task: Task, runFolder: string): Promise<void> {
+  await chmod(runFolder, 0o711);
+  for (const { mountPoint } of mountsOf(task)) await mkdir(mountPoint, { recursive: true });
+}
+
+/** Its PATH may be the workload's. */
+function inOpenFolder(task: Task, command: readonly string[]): readonly string[] {
+  if (task.isOpen !== true) return command;
+  const lines = [...bindLines(task).map((line) => `/bin/${line}`), `cd ${quoted(homeOf(task))}; unset OLDPWD`, 'exec "$@"'];
+  return ["/usr/bin/unshare", "--mount", "--propagation=slave", ...shell(lines), ...command];
+}
+
 /** The variables travel under other names, so that PATH or LD_PRELOAD cannot steer what still runs as root. */
 export function asAccount(task: Task, program: Program): Program {
   const { account, template } = task;
-  if (account === undefined) return withReadOnlyVolumes(task, { ...program, command: withResolver(task, program.command) });
+  if (account === undefined)
+    return withReadOnlyVolumes(task, { ...program, command: withResolver(task, inOpenFolder(task, program.command)) });
   const variables = Object.entries(program.environment);
   const hasLowPort = template.ports.some(({ host }) => host !== undefined && host < 1_024);
   const capabilities = hasLowPort ? ["--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service"] : [];
   const asRoot = [
-    ...mountsOf(task).map(
-      ({ folder, mountPoint, readOnly }) => `mount -n --bind ${readOnly ? "-o ro " : ""}${quoted(folder)} ${quoted(mountPoint)}`,
-    ),
+    ...bindLines(task),
     ...mountLines(task.resolver?.files),
     // Only the owner of a pipe or terminal can open it again, as /dev/stdout.
     `if [ -p /proc/self/fd/1 ] || [ -t 1 ]; then chown +${account.uid} /proc/self/fd/1; fi`,
@@ -75,12 +102,19 @@ export function asAccount(task: Task, program: Program): Program {
 
 const shell = (lines: readonly string[]): readonly string[] => ["/bin/sh", "-ec", lines.join("\n"), "sh"];
 
+const bindLines = (task: Task): readonly string[] =>
+  mountsOf(task).map(
+    ({ folder, mountPoint, readOnly }) => `mount -n --bind ${readOnly ? "-o ro " : ""}${quoted(folder)} ${quoted(mountPoint)}`,
+  );
+
 const mountsOf = (task: Task) => [
   { folder: workFolderOf(task), mountPoint: homeOf(task), isOwned: undefined, readOnly: false },
-  ...task.template.volumes.map(({ name, readOnly = false }) => {
-    const { path: folder = "", isOwned } = task.volumes[name] ?? {};
-    return { folder, mountPoint: volumePathOf(task, name), isOwned, readOnly };
-  }),
+  ...task.template.volumes
+    .filter(({ name }) => isMounted(task, name))
+    .map(({ name, readOnly = false }) => {
+      const { path: folder = "", isOwned } = task.volumes[name] ?? {};
+      return { folder, mountPoint: volumePathOf(task, name), isOwned, readOnly };
+    }),
 ];
 
 const switchOptions = ({ name, uid, gid }: Account): readonly string[] => [

@@ -1,8 +1,10 @@
 /** A program of the node, run in a working folder of its own. */
 import { access, chmod, chown, constants, copyFile, mkdir, open, stat, symlink } from "node:fs/promises";
-import { dirname, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
+import { isPackedFolder } from "@aether/core/workload-spec/archives";
 import { needsLease } from "@aether/core/workload-spec/lease";
-import { asAccount, handOver, homeOf, lackOfUser, volumePathOf } from "./account.ts";
+import { UnfitArchive } from "../archive/entries.ts";
+import { asAccount, handOver, homeOf, lackOfUser, openUp, volumePathOf } from "./account.ts";
 import { startCommand } from "./init.ts";
 import { execute } from "./execution.ts";
 import type { Launcher } from "./launcher.ts";
@@ -10,6 +12,7 @@ import { livesFunction, sendSignal } from "./processes.ts";
 import { removeTree } from "./remove-tree.ts";
 import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "./runtime.ts";
 import { systemPath, type Program } from "./shim.ts";
+import { runTool } from "./tool.ts";
 import { putInWorkFolder, workFolderOf } from "./work-folder.ts";
 
 const nodeFolder = dirname(process.execPath);
@@ -30,12 +33,16 @@ export class ProcessRuntime implements Runtime {
     return (await lackOfProgram("setsid")) ?? (await lackOfProgram("dd")) ?? lackOfUser();
   }
 
-  async prepare(task: Task): Promise<void> {
-    const { artifact, volumes } = task.template;
+  async prepare(task: Task, signal?: AbortSignal): Promise<void> {
+    const { artifact, unpack, volumes } = task.template;
     await mkdir(workFolderOf(task), { recursive: true, mode: 0o700 });
-    if (task.account) await chown(workFolderOf(task), task.account.uid, task.account.gid);
+    if (unpack) await unpackArtifact(task, signal);
+    // Once the top has its owner, `handOver` leaves the tree alone.
+    else if (task.account) await chown(workFolderOf(task), task.account.uid, task.account.gid);
+    if (task.isOpen) await chmod(workFolderOf(task), 0o755);
     for (const { name, path } of volumes) await putInWorkFolder(task, path, (draft) => symlink(volumePathOf(task, name), draft));
-    if (artifact === undefined) return;
+    if (unpack) await runTool("sync", ["-f", workFolderOf(task)]);
+    if (artifact === undefined || (unpack && isPackedFolder(artifact.name))) return;
     // A copy, because the workload could change the cache through a link. It is made once, so it must survive a power cut.
     await putInWorkFolder(task, artifact.name, async (draft) => {
       await copyFile(task.artifacts[artifact.digest] ?? "", draft, constants.COPYFILE_FICLONE);
@@ -55,11 +62,12 @@ export class ProcessRuntime implements Runtime {
       });
     }
     const program = programOf(task, inputs, startCommand(task, commandOf(task)));
-    // Another user's volumes are not at their paths in the agent's mount namespace.
-    const isVisible = account === undefined || template.volumes.length === 0;
+    // What is mounted for the process is not at its path in the agent's mount namespace.
+    const isVisible = (account ?? task.isOpen) === undefined || (template.volumes.length === 0 && template.references !== true);
     const lack = isVisible ? await lackOfProgram(program.command[0] ?? "", program.environment["PATH"], program.cwd) : null;
     if (lack !== null) throw new Error(lack);
     if (account) await handOver(task, account, this.#launcher.runFolder(task));
+    if (task.isOpen) await openUp(task, this.#launcher.runFolder(task));
     await this.#launcher.start(task, { ...asAccount(task, program), limits: template.resources });
   }
 
@@ -96,6 +104,20 @@ export async function lackOfProgram(program: string, path = searchPath, cwd = "/
   const looks = (isPath ? [""] : path.split(":")).map((folder) => isProgram(resolve(cwd, folder, program)).catch(() => false));
   if ((await Promise.all(looks)).includes(true)) return null;
   return isPath ? `${program} is missing or not executable` : `${program} is not installed`;
+}
+
+/** Before the first start, so nothing else writes there. It begins again after a crash. */
+async function unpackArtifact(task: Task, signal: AbortSignal | undefined): Promise<void> {
+  const { artifact, files, volumes } = task.template;
+  const folder = workFolderOf(task);
+  await removeTree(folder);
+  await mkdir(folder, { mode: 0o700 });
+  const { unpack } = await import("../archive/unpack.ts");
+  await unpack(task.artifacts[artifact?.digest ?? ""] ?? "", folder, signal).catch((error: unknown) => {
+    throw error instanceof UnfitArchive ? new Error(`cannot unpack ${artifact?.name}: it ${error.message}`) : error;
+  });
+  // The workload's own files and volumes take the place of the archive's.
+  for (const { path } of [...volumes, ...files]) await removeTree(join(folder, path)).catch(() => undefined);
 }
 
 function commandOf({ template: { command, artifact } }: Task): readonly string[] {

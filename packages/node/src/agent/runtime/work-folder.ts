@@ -38,6 +38,9 @@ function openFolder(path: string): Promise<FileHandle> {
   return open(path, flags).catch(async () => {
     await unlink(path).catch(() => undefined);
     await mkdir(path);
-    return open(path, flags);
+    // Whatever the agent's umask is, a child that has dropped privileges must pass.
+    const made = await open(path, flags);
+    await made.chmod(0o755);
+    return made;
   });
 }

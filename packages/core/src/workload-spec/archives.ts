@@ -1,0 +1,25 @@
+/** Which artifacts are unpacked into the working folder. */
+import type { Template } from "./spec.ts";
+
+/** The file name of a packed folder ends so. */
+export const packedFolderEnding = ".folder.tar";
+
+export const isPackedFolder = (name: string): boolean => name.endsWith(packedFolderEnding);
+
+/** By name, because a jar, a wheel and a zipapp are zip files too, and run as they are. */
+export const isArchive = (name: string): boolean => /\.(?:tar|tar\.gz|tgz|tar\.zst|tzst|zip)$/i.test(name);
+
+const handlesArchives = /\b(?:tar|bsdtar|unzip|tarfile|zipfile)\b|\.(?:tgz|tzst|zip)\b/i;
+
+/**
+ * When the file does not say. Up to 0.5.0 nothing was unpacked, so workloads unpack or run their archive themselves, and `unzip` would
+ * stop at files that are there already. Such a workload names the archive somewhere, or its command has the tool.
+ */
+export function unpacksByDefault({ artifact, command, init, environment, files }: Template): boolean {
+  if (artifact === undefined || command.length === 0 || !isArchive(artifact.name)) return false;
+  if (isPackedFolder(artifact.name)) return true;
+  const scripts = files.filter(({ path, content }) => path.endsWith(".sh") || content.startsWith("#!"));
+  const code = [...command, ...(init?.command ?? []), ...scripts.map(({ content }) => content)];
+  const texts = [...Object.values(environment), ...files.map(({ content }) => content)];
+  return !code.some((text) => handlesArchives.test(text)) && !texts.some((text) => text.includes(artifact.name));
+}

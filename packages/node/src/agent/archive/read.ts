@@ -1,0 +1,96 @@
+/** Reads tar, tar.gz, tar.zst and zip. Load it only when there is an archive: it brings two libraries. */
+import { isUtf8 } from "node:buffer";
+import { createReadStream } from "node:fs";
+import { pipeline, PassThrough, type Writable } from "node:stream";
+import { buffer, text } from "node:stream/consumers";
+import zlib from "node:zlib";
+import { extract } from "tar-stream";
+import { getFileNameLowLevel, openPromise } from "yauzl";
+import { EntryGuard, UnfitArchive, unpackLimits, type Entry } from "./entries.ts";
+
+export interface ArchiveEntry extends Entry {
+  /** Of a file. It can be read once, before the next entry. */
+  readonly content: () => Promise<AsyncIterable<Buffer>>;
+}
+
+const tarTypes: Readonly<Record<string, Entry["type"]>> = {
+  file: "file",
+  "contiguous-file": "file",
+  directory: "folder",
+  symlink: "link",
+  link: "hard link",
+};
+/** By the upper bits of st_mode. A zip from Windows has none. */
+const zipTypes: Readonly<Record<number, Entry["type"]>> = { 0: "file", 0o10: "file", 0o04: "folder", 0o12: "link" };
+
+/** Calls `take` for each entry that the guard admits. The format is told by the content. What is wrong with it throws UnfitArchive. */
+export async function readArchive(
+  file: string,
+  take: (entry: ArchiveEntry) => Promise<void>,
+  limits = unpackLimits,
+): Promise<void> {
+  const guard = new EntryGuard(limits);
+  const magic = (await buffer(createReadStream(file, { end: 3 }))).toString("hex");
+  try {
+    for await (const entry of /^504b0[35]/.test(magic) ? zipEntries(file) : tarEntries(file, magic, limits)) {
+      const admitted = guard.admit(entry);
+      if (admitted !== null) await take(admitted);
+    }
+  } catch (error) {
+    const isOfMachine = error instanceof Error && ("syscall" in error || error.name === "AbortError");
+    if (error instanceof UnfitArchive || isOfMachine) throw error;
+    throw new UnfitArchive(`is damaged, or no tar, tar.gz, tar.zst or zip (${(error as Error).message})`, { cause: error });
+  }
+}
+
+async function* tarEntries(file: string, magic: string, limits: typeof unpackLimits): AsyncGenerator<ArchiveEntry> {
+  const decompress = magic.startsWith("1f8b") ? zlib.createGunzip : magic === "28b52ffd" ? zlib.createZstdDecompress : undefined;
+  // Padding and extended headers are no entries, and compress a thousandfold.
+  async function* limited(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    let left = limits.bytes + 4_096 * limits.entries;
+    for await (const chunk of chunks) {
+      if ((left -= chunk.length) < 0) throw new UnfitArchive(`unpacks to more than ${limits.bytes / 2 ** 30} GiB`);
+      yield chunk;
+    }
+  }
+  const tar = extract();
+  // An error of any stage comes out of the loop.
+  pipeline(createReadStream(file), decompress?.() ?? new PassThrough(), limited, tar as unknown as Writable, () => undefined);
+  for await (const entry of tar) {
+    const { name: path, type, mode, size: bytes, linkname, pax } = entry.header;
+    // The content of a sparse file is a map of its holes.
+    const isSparse = Object.keys(pax ?? {}).some((key) => key.startsWith("GNU.sparse."));
+    const content = async () => entry as AsyncIterable<Buffer>;
+    yield { path, type: (isSparse ? undefined : tarTypes[type]) ?? "special file", mode, bytes, target: linkname, content };
+    entry.resume();
+  }
+}
+
+async function* zipEntries(file: string): AsyncGenerator<ArchiveEntry> {
+  const zip = await openPromise(file, { autoClose: false, decodeStrings: false });
+  try {
+    for await (const entry of zip.eachEntry()) {
+      const { fileNameRaw: name, uncompressedSize: bytes } = entry;
+      // macOS and Linux write UTF-8 without saying so, and PowerShell writes backslashes.
+      const path = (
+        isUtf8(name) ? name.toString() : getFileNameLowLevel(entry.generalPurposeBitFlag, name, entry.extraFields, false)
+      ).replaceAll("\\", "/");
+      const mode = entry.externalFileAttributes >>> 16;
+      const type = path.endsWith("/") ? "folder" : (zipTypes[mode >>> 12] ?? "special file");
+      const content = async () => checked(await zip.openReadStreamPromise(entry), entry.crc32);
+      const target = type === "link" && bytes <= unpackLimits.pathBytes ? await text(await content()) : "";
+      yield { path, type, mode: mode === 0 ? 0o644 : mode, bytes, target, content };
+    }
+  } finally {
+    zip.close();
+  }
+}
+
+async function* checked(chunks: AsyncIterable<Buffer>, expected: number): AsyncGenerator<Buffer> {
+  let sum = 0;
+  for await (const chunk of chunks) {
+    sum = zlib.crc32(chunk, sum);
+    yield chunk;
+  }
+  if (sum !== expected) throw new Error("a checksum is wrong");
+}
