@@ -35,7 +35,12 @@ export async function withPackedFolder<T>(folder: string, use: (file: string) =>
     );
   };
   const rules = { prefix: "", patterns: newPatterns().add(leftOutByDefault) };
-  const entries = await Array.fromAsync(entriesIn(folder, "", [rules], new EntryGuard())).catch(refuse);
+  const entries: Entry[] = [];
+  try {
+    for await (const entry of entriesIn(folder, "", [rules], new EntryGuard())) entries.push(entry);
+  } catch (error) {
+    refuse(error);
+  }
   if (!entries.some(({ type }) => type === "file"))
     throw usage(`cannot pack ${printable(folder)}: it has no files`, `check the step that fills it, and its ${ignoreFile}`);
   const scratch = await mkdtemp(join(tmpdir(), "aether-pack-"));

@@ -1,5 +1,6 @@
 /** Workloads on a real cluster of three members with agents. The happy path is docs/workloads.md, typed by pages.process.test.ts. */
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
@@ -38,7 +39,28 @@ afterAll(async () => {
   await operator.dispose();
 }, 120_000);
 
+const hasNginx = spawnSync("nginx", ["-v"]).status === 0;
+
 describe("workloads", { timeout: 180_000 }, () => {
+  it.skipIf(!hasNginx)("the manual's nginx serves a folder, and its workers read no secret (skipped without nginx)", async () => {
+    const [, example = ""] = /with nginx\n[^]*?```toml\n([^`]+)/.exec(fixture("../docs/artifacts.md")) ?? [];
+    mkdirSync(join(operator.folder, "site/public"), { recursive: true });
+    write("site/public/index.html", "home");
+    write(".env", "ADDRESS=http://${instance:host}:${ports:http}/\r\n");
+    await aether(`secret set site-key @${write("key", "hush")}`);
+    const text = `env_file = ".env"\n${example}
+      [[files]]\npath = "public/a/key"\ncontent = "\${secrets:site-key}"
+      [[files]]\npath = "public/a/port"\ncontent = "\${ports:http}"
+      [init]\ncommand = "echo $ADDRESS >public/address"`;
+    const url = new URL(lastLine(await run("site", text)));
+    const pages = await Promise.all(["", "a/port", "address"].map((path) => get(url.href + path)));
+    expect(pages).toEqual(["home", url.port, `${url.href}\n`]);
+    expect(await get(`${url.href}a/key`)).toContain(process.getuid?.() === 0 ? "403 Forbidden" : "hush");
+    expect((await aether("exec site -- cat public/a/key")).stdout).toBe("hush");
+    expect((await run("site", text)).stderr).toContain("site is unchanged");
+    await aether("workload remove site --yes");
+  });
+
   it("run on the winner, and an update replaces them", async () => {
     const first = await run("hello", hello);
     const [, winner] = /hello\.0: (n\d) won auction \d+-\d+ with \d+/.exec(first.stderr) ?? [];

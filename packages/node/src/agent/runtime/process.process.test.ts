@@ -89,6 +89,25 @@ describe.skipIf(!canSwitch)(`as another user${canSwitch ? "" : " (skipped: it ne
     expect((await text(stdout)).trim()).toBe("54321");
   });
 
+  it("a process owns what is unpacked, and its volume replaces the archive's folder", async () => {
+    const volumes = [{ name: "data", path: "data", sizeBytes: 0, driver: "folder" as const }];
+    const artifact = { digest: "d", name: "app.tar" };
+    task = taskOf({ ...script("touch lib/a lib/b; ls . data lib"), artifact, unpack: true, volumes }, { account });
+    const cwd = dataDirOf(task);
+    execFileSync("sh", ["-c", "mkdir lib data volume; touch lib/a data/old; tar cf app.tar lib data"], { cwd });
+    task = { ...task, artifacts: { d: join(cwd, "app.tar") }, volumes: { data: { type: "folder", path: join(cwd, "volume") } } };
+    expect(await run()).toBe(".:\napp.tar\ndata\nlib\n\ndata:\n\nlib:\na\nb\n");
+  });
+
+  it("a child of root that drops privileges reaches its files and its volume", async () => {
+    const volumes = [{ name: "data", path: "data", sizeBytes: 0, driver: "folder" as const, mode: 0o755 }];
+    const command = ["setpriv", "--reuid=54321", "ls", "-d", "${instance:folder}/etc/conf", "${volumes:data}/."];
+    task = taskOf({ command, references: true, volumes }, { isOpen: true });
+    task = { ...task, volumes: { data: { type: "folder", path: join(dataDirOf(task), "volume") } } };
+    mkdirSync(join(dataDirOf(task), "volume"));
+    expect(await run({ files: fileAt("etc/conf") })).toMatch(/^\S+volume-data\/\.\n\S+work\/etc\/conf\n$/);
+  });
+
   it("a port below 1024 brings the one capability that it takes", async () => {
     const ports = [{ name: "web", protocol: "http" as const, host: 80 }];
     task = taskOf({ ...script("grep -E 'CapEff|NoNewPrivs' /proc/self/status"), ports }, { account });
