@@ -134,7 +134,9 @@ const stories: readonly (readonly [
     "job-overdue:web warning",
     "aether workload show web",
     [
-      WorkloadDeclared.of("web", { spec: specOf({ type: "job", schedule: { cron: "* * * * *", timeZone: "UTC" } }) }),
+      WorkloadDeclared.of("web", {
+        spec: specOf({ type: "job", replicas: 0, schedule: { cron: "* * * * *", timeZone: "UTC" } }),
+      }),
       WorkloadRunDue.of("web", { dueAt: now, next: now + minutes(1) }),
     ],
     sample("WorkloadStopped"),
