@@ -16,7 +16,8 @@ const roundsMax = 3;
 /** Bytes of a value: a row of 600. */
 const valueBytes = 560;
 const cli = join(import.meta.dirname, "../packages/cli/dist/aether.js");
-const toml = '[cluster]\nname = "bench"\nsize = 3\n\n[cloud]\nprovider = "local"\n\n[backup]\nenabled = false\n';
+const toml =
+  '[cluster]\nname = "bench"\nsize = 3\n\n[cloud]\nprovider = "local"\n\n[members]\nagents = false\n\n[backup]\nenabled = false\n';
 
 export async function measureBringBack(stage: Stage): Promise<BringBackData> {
   if (!existsSync(cli)) throw new Error(`there is no ${cli}: npm run build makes it`);

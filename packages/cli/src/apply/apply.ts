@@ -6,7 +6,7 @@ import { readFile } from "node:fs/promises";
 import { value as reveal } from "effect/Redacted";
 import { ClusterConfigured } from "@aether/core/cluster/events";
 import { changeOf, type Difference } from "@aether/core/config/changes";
-import { knownSecrets, readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
+import { knownSecrets, planFor, readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { ClusterAnswer, MemberAnswer, Written } from "../context/api.ts";
 import { connectContext, contextOf } from "../context/connection.ts";
 import { contextOfCluster, readContexts, type Context } from "../context/contexts.ts";
@@ -25,7 +25,7 @@ import { changeText, differencesFrom, differenceTable } from "./difference.ts";
 import { updateAgents, updateJournal, withJournalLock } from "./journal-update.ts";
 import { stepsTo } from "./steps.ts";
 import { handOutToken } from "./backup-token.ts";
-import { refuseWithoutAgents } from "../provision/agents.ts";
+import { followRoleChanges, refuseRoleChanges } from "./role-changes.ts";
 
 const waitMs = 120_000;
 
@@ -91,9 +91,10 @@ interface Applied {
   readonly renewed: readonly string[];
 }
 
-async function apply(a: Applying, call: Invocation): Promise<Applied> {
+async function apply(asked: Applying, call: Invocation): Promise<Applied> {
+  const cluster = await asked.connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get);
+  const a = { ...asked, plan: planFor(asked.plan, cluster.configuration ?? null) };
   const { shell, plan, connection } = a;
-  const cluster = await connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get);
   const changes = await withSecretJudged(a, differencesFrom(cluster, plan));
   const { configurationIndex = 0 } = cluster;
   const waiting = (await askMembers(a)).filter(wantsRestart).map(({ node }) => node);
@@ -106,7 +107,7 @@ async function apply(a: Applying, call: Invocation): Promise<Applied> {
   if (changes.some(({ change }) => change === "machines")) await tellDoubts(plan, shell);
   if (call.switched("dry-run")) return { changes, index: configurationIndex, restarted: [], away: [], renewed: [], waiting };
   const wanted = changes.filter(({ change }) => change !== "scale");
-  if (wanted.some(({ key }) => key === "local.member_agents")) refuseWithoutAgents(cluster);
+  await refuseRoleChanges(a, cluster, wanted);
   // Both refusals come before the token goes out: members would send it to the old remote.
   if (wanted.length > 0 && cluster.featureLevel < ClusterConfigured.level) {
     const hint = "aether cluster upgrade, then: aether cluster upgrade --finalize";
@@ -130,6 +131,7 @@ async function apply(a: Applying, call: Invocation): Promise<Applied> {
   });
   await updateJournal(shell.home, plan, a.secrets);
   await updateAgents(a);
+  await followRoleChanges(a, cluster);
   return { changes, ...done };
 }
 

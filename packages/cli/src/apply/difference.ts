@@ -1,5 +1,6 @@
 /** What a cluster file says otherwise than the cluster that runs, and what becomes of it, in words. */
 import { compareConfigurations, type Change, type Difference } from "@aether/core/config/changes";
+import { withMemberRoles } from "@aether/core/config/member-roles";
 import type { ClusterPlan } from "../provision/cluster-plan.ts";
 import { configurationInForce } from "@aether/core/cluster-rules/configure";
 import type { ClusterAnswer } from "../context/api.ts";
@@ -9,7 +10,11 @@ type Compared = Pick<ClusterPlan, "configuration" | "references">;
 
 /** Between the file and the cluster's row. */
 export const differencesFrom = (cluster: ClusterAnswer, plan: Compared): readonly Difference[] =>
-  compareConfigurations(configurationInForce(cluster), plan.configuration, plan.references);
+  compareConfigurations(
+    configurationInForce(cluster),
+    withMemberRoles(plan.configuration, cluster.configuration ?? null),
+    plan.references,
+  );
 
 export function changeText(change: Change, { wanted }: Pick<Difference, "wanted">): string {
   if (typeof change === "object") return `cannot change: ${change.never}`;

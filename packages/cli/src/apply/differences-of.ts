@@ -4,7 +4,7 @@
  */
 import { apiPaths } from "@aether/core/api/client-paths";
 import { compareConfigurations, type Difference } from "@aether/core/config/changes";
-import type { ClusterPlan } from "../provision/cluster-plan.ts";
+import { planFor, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Journal } from "../home/journal.ts";
 import type { ClusterAnswer } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";
@@ -18,7 +18,7 @@ const askMs = 3_000;
 export async function differencesOf(plan: ClusterPlan, journal: Journal, shell: Shell): Promise<readonly Difference[]> {
   const cluster = await askCluster(journal, shell);
   return cluster === null
-    ? compareConfigurations(journal.configuration, plan.configuration, plan.references)
+    ? compareConfigurations(journal.configuration, planFor(plan, journal.configuration ?? null).configuration, plan.references)
     : differencesFrom(cluster, plan);
 }
 

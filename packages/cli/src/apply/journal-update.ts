@@ -27,7 +27,7 @@ export async function updateJournal(home: string, plan: ClusterPlan, { backupTok
   if (JSON.stringify(next) !== JSON.stringify(journal)) await writeJournal(bare.journal, next);
 }
 
-/** After the journal: the members' agents follow `[local] member_agents`. */
+/** After the journal: the members' agents of a local cluster follow `[members] agents`. */
 export async function updateAgents({ shell, plan, connection, withinMs, say }: Applying): Promise<void> {
   const folder = clusterFolder(shell.home, plan.name);
   const journal = await readJournal(folder.journal);

@@ -60,6 +60,10 @@ size = 1
 [cloud]
 provider = "local"
 
+# The workloads of the backup must not start on this computer.
+[members]
+agents = false
+
 [backup]
 enabled = false
 `;

@@ -13,7 +13,7 @@ import { noteInheritedAgents } from "../node/inherited-agents.ts";
 import { clusterFileHere } from "./init.ts";
 import { withClusterLock } from "../provider/local-cluster.ts";
 import { providerFor } from "../provider/provider-call.ts";
-import { isLocalPlan, readClusterFile, resolveSecret, type ClusterPlan } from "../provision/cluster-plan.ts";
+import { isLocalPlan, planToBootstrap, readClusterFile, resolveSecret, type ClusterPlan } from "../provision/cluster-plan.ts";
 import { discoverPeers, formConsensus, awaitLeader, initialiseStore } from "../provision/form.ts";
 import { restoreBackup, verifyBackup } from "./from-backup.ts";
 import { createIdentity, refuseImported } from "../provision/identity.ts";
@@ -96,8 +96,9 @@ async function bootstrap(
   folder: ClusterFolder,
 ): Promise<ReadyCluster> {
   await refuseHalfRecovered(folder, file.name);
-  await steps.open(file, folder);
-  const plan = planInForce(file, steps.journal);
+  const wanted = planToBootstrap(file, await readJournal(folder.journal));
+  await steps.open(wanted, folder);
+  const plan = planInForce(wanted, steps.journal);
   const secret = await steps.run("resolve secrets", () => resolveSecret(plan, folder, shell));
   const cloud = await steps.run("preflight", () => judge(asked, shell, steps, plan, folder));
   const provisioner = await provisionerFor(plan);
@@ -105,7 +106,7 @@ async function bootstrap(
   const b: Bootstrap = { shell, steps, plan, folder, provider: cloud, provisioner, secret, waitMs };
   try {
     const ready = await build(b, asked);
-    return plan === file ? ready : { ...ready, ...(await differencesFound(ready, file, b)) };
+    return plan === wanted ? ready : { ...ready, ...(await differencesFound(ready, file, b)) };
   } catch (error) {
     if (asked.rollback) await provisioner.rollBack(b);
     throw error;
@@ -168,4 +169,7 @@ async function build(b: Bootstrap, { from, withArtifacts }: Asked): Promise<Read
 
 const readyText = (ready: ReadyCluster): string =>
   `cluster ${ready.name} is ready: ${counted(ready.members.length, "member")}, leader ${ready.leader}\n` +
-  `next: aether cluster status · aether settings set cpu_warning 0.8 · aether events --follow\n`;
+  (ready.entrances === undefined ? "" : `entrances: ${ready.entrances.join(" ")}\n`) +
+  (ready.runsWorkloads === false
+    ? "its members run no workloads; next: aether cluster scale --agents 1 · aether cluster status\n"
+    : "next: aether init · aether deploy · aether dashboard\n");

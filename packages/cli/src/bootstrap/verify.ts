@@ -10,6 +10,7 @@ import { waitFor, type Probed } from "../shell/wait.ts";
 import { submit, type Peers } from "../provision/form.ts";
 import type { Identity } from "../provision/identity.ts";
 import type { Bootstrap, Did } from "../provision/steps.ts";
+import { verifyMemberRoles } from "./member-roles.ts";
 import { reconcileLocalAgents } from "../provision/local-agents.ts";
 
 export interface ReadyCluster {
@@ -26,6 +27,10 @@ export interface ReadyCluster {
   }[];
   /** Keys of the file that a cluster which was there already has other values of; left out when there are none. */
   readonly differs?: readonly string[];
+  /** Whether its members do. */
+  readonly runsWorkloads?: boolean;
+  /** The URLs of the members' entrances that serve; left out when there are none. */
+  readonly entrances?: readonly string[];
 }
 
 interface Agreement {
@@ -47,6 +52,7 @@ export async function verifyReadiness(b: Bootstrap, identity: Identity, peers: P
     await submit(b, peers.api, MarkClusterReady.of(b.plan.name, {}), `bootstrap/${identity.clusterId}/ready`);
   }
   const agents = await reconcileLocalAgents(identity.context, { ...wait, journal: b.steps.journal, folder: b.folder });
+  const roles = await verifyMemberRoles(b, identity);
   const started = agents.length === 0 ? "" : `, ${counted(agents.length, "agent")} started`;
   const { answers, words } = await waitFor({ ...wait, what: "all members have the same state" }, equalOrCaughtUp(peers));
   const leader = answers.find((answer) => answer.leader?.member === answer.member) ?? answers[0];
@@ -59,7 +65,7 @@ export async function verifyReadiness(b: Bootstrap, identity: Identity, peers: P
   const ready = { name: b.plan.name, id: identity.clusterId, state: "ready", index: leader.applied, members } as const;
   const unusual = members.filter(({ duty }) => duty !== "on-duty").map(({ name, duty }) => `, ${name} is ${dutyWord(duty)}`);
   return {
-    result: { ...ready, leader: leader.leader?.node ?? leader.node },
+    result: { ...ready, ...roles, leader: leader.leader?.node ?? leader.node },
     detail: `${found ? "already there: " : ""}${counted(answers.length, "member")}, ${words}${started}${unusual.join("")}`,
   };
 }

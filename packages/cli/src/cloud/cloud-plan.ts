@@ -5,8 +5,9 @@ import { clusterLabels, labelKeys } from "@aether/cloud/labels";
 import { machineOf, zonesOf } from "@aether/cloud/machine";
 import type { CloudProvider, InstanceSpec, Labels, MachineSpec } from "@aether/cloud/provider";
 import type { CloudSettings } from "@aether/core/config/cloud-settings";
+import { memberRolesIn } from "@aether/core/config/member-roles";
 import { makeJoins } from "@aether/node/enrolment/joins";
-import type { ClusterPlan } from "../provision/cluster-plan.ts";
+import { planToBootstrap, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Journal } from "../home/journal.ts";
 import { provider } from "../provider/provider-call.ts";
 import { counted } from "../shell/counted.ts";
@@ -80,6 +81,7 @@ export async function plannedMachines(
     machineOf: (place) => machineOf(settings, place),
     daemon: { raft: plan.settings.raft, history: plan.settings.history },
     files: { backupToken: null, providerEnv: null },
+    memberAgents: memberRolesIn(planToBootstrap(plan, journal).configuration).agents,
   });
   const nodes =
     journal?.identity?.nodes ?? Array.from({ length: plan.size }, (_, at) => ({ name: `n${at + 1}`, machine: undefined }));

@@ -6,6 +6,7 @@ import { forwardedEnv } from "@aether/cloud/forwarded-env";
 import { machineOf } from "@aether/cloud/machine";
 import type { InstanceId } from "@aether/cloud/provider";
 import type { CloudSettings } from "@aether/core/config/cloud-settings";
+import { memberRolesIn } from "@aether/core/config/member-roles";
 import { makeJoins, type Joins } from "@aether/node/enrolment/joins";
 import type { Identity } from "../provision/identity.ts";
 import type { Provisioner } from "../provision/provisioner.ts";
@@ -80,6 +81,7 @@ async function joinsOf(b: Bootstrap, settings: CloudSettings, { clusterId }: Pic
     machineOf: (place) => machineOf(settings, place),
     daemon: { raft, history, ...(backup === undefined ? {} : { backup: { ...backup, remoteToken: null } }) },
     files: { backupToken: token === null ? null : redact(token.trim()), providerEnv: env === null ? null : redact(env) },
+    memberAgents: memberRolesIn(b.plan.configuration).agents,
   });
 }
 

@@ -86,7 +86,7 @@ describe("the agents of a local cluster", { timeout: 200_000 }, () => {
   });
 
   it("are not waited for by a cluster from their backup, which gives their names to its own", async () => {
-    writeFileSync(operator.file, toml.replace("member_agents = true", ""));
+    writeFileSync(operator.file, toml.replace("member_agents = true", "member_agents = false"));
     await aether("cluster bootstrap --config FILE --from-backup BACKUP");
     expect(await nodes()).toEqual(["n1 member"]);
     await settles();

@@ -9,10 +9,11 @@ import { readIfThere } from "@aether/cloud/local/durable-file";
 import type { InstanceSpec } from "@aether/cloud/provider";
 import type { Host } from "@aether/core/config/hosts-settings";
 import { quoted } from "@aether/core/text/shell-quote";
+import { memberRolesIn } from "@aether/core/config/member-roles";
 import { makeJoins, type Joins } from "@aether/node/enrolment/joins";
 import { enrol, EnrolmentFailed } from "@aether/node/enrolment/provisioner";
 import { aetherdLine, parseBundleUrl } from "@aether/node/enrolment/start-script";
-import { anyReleaseConfig, cloudConfigFor, type CloudConfig } from "@aether/node/enrolment/user-data";
+import { anyReleaseConfig, cloudConfigFor, withMemberAgent, type CloudConfig } from "@aether/node/enrolment/user-data";
 import type { Journal, JournalNode } from "../home/journal.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";
@@ -24,8 +25,10 @@ export class Installer {
   readonly #joins: Joins;
   /** As they were before this command. */
   readonly #records: readonly Installation[];
+  readonly #hasAgents: boolean;
 
-  private constructor(hosts: HostInstances, joins: Joins, records: readonly Installation[]) {
+  private constructor(hosts: HostInstances, joins: Joins, records: readonly Installation[], hasAgents: boolean) {
+    this.#hasAgents = hasAgents;
     this.#hosts = hosts;
     this.#joins = joins;
     this.#records = records;
@@ -42,7 +45,7 @@ export class Installer {
       daemon: { raft, history, ...(backup === undefined ? {} : { backup: { ...backup, remoteToken: null } }) },
       files: { backupToken: token === null ? null : redact(token.trim()), providerEnv: null },
     });
-    return new Installer(hosts, joins, await onHosts(() => hosts.records()));
+    return new Installer(hosts, joins, await onHosts(() => hosts.records()), memberRolesIn(journal.configuration).agents);
   }
 
   /** Its user data is a script that does what cloud-init would. Only a host without a login fetches from `bundle_url`. */
@@ -56,8 +59,9 @@ export class Installer {
     // An installation that an older command began must keep its digest.
     if (this.#records.some(({ labels }) => labels[bookKeys.spec] === specDigest(older))) return older;
     // What is yet to be fetched cannot be asked now.
-    if (bundle !== null) return { ...spec, userData: redact(scriptOf(anyReleaseConfig(joinFile, bundle))) };
-    const script = scriptOf(cloudConfigFor(joinFile, bundle, 2));
+    if (bundle !== null)
+      return { ...spec, userData: redact(scriptOf(withMemberAgent(anyReleaseConfig(joinFile, bundle), this.#hasAgents))) };
+    const script = scriptOf(withMemberAgent(cloudConfigFor(joinFile, bundle, 2), this.#hasAgents));
     return { ...spec, userData: redact(`if ${knowsJoin}; then\n${script}\nelse\n${olderScript}\nfi`) };
   }
 

@@ -14,6 +14,7 @@ import {
 } from "@aether/core/config/cluster-file";
 import type { CloudSettings } from "@aether/core/config/cloud-settings";
 import type { HostsSettings } from "@aether/core/config/hosts-settings";
+import { withMemberRoles } from "@aether/core/config/member-roles";
 import { decodeToml } from "@aether/core/config/toml-text";
 import type { ReferenceSources, SecretReference } from "@aether/core/config/references";
 import type { KnownRemote } from "../repository/place.ts";
@@ -25,7 +26,7 @@ import { counted } from "../shell/counted.ts";
 import { usage, type Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 import { readTextFile } from "../shell/text-file.ts";
-import type { NodeSettings } from "../home/journal.ts";
+import type { Journal, NodeSettings } from "../home/journal.ts";
 import type { Did } from "./steps.ts";
 
 /** What the file asks for. */
@@ -48,6 +49,16 @@ export interface ClusterPlan {
 
 /** Whether its nodes are processes on this computer. */
 export const isLocalPlan = ({ cloud, hosts }: ClusterPlan): boolean => cloud === null && hosts === undefined;
+
+/** With the keys of `[members]` that the file leaves out, for a cluster that has this configuration. */
+export const planFor = (plan: ClusterPlan, inForce: unknown): ClusterPlan => ({
+  ...plan,
+  configuration: withMemberRoles(plan.configuration, inForce),
+});
+
+/** As {@link planFor}. A cluster is new until it has its identity. */
+export const planToBootstrap = (plan: ClusterPlan, journal: Journal | null): ClusterPlan =>
+  planFor(plan, journal?.identity ? (journal.configuration ?? null) : undefined);
 
 /** Stands in for secrets while the rest of the file is judged; it is never used for anything else. */
 const standIn = "a-secret-to-be-resolved";

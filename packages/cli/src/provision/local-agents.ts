@@ -1,4 +1,4 @@
-/** The agents of a local cluster: a process for each one that `cluster scale` asked for, and with `[local] member_agents` for each member. */
+/** The agents of a local cluster: a process for each one that `cluster scale` asked for, and with `[members] agents` for each member. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { make as redact } from "effect/Redacted";
@@ -8,6 +8,7 @@ import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
 import { RevokeAgent, ShutDownAgent } from "@aether/core/agent/commands";
 import { isMemberName } from "@aether/core/agent/state";
 import type { StoredConfiguration } from "@aether/core/config/changes";
+import { memberRolesIn } from "@aether/core/config/member-roles";
 import { endWorkIn } from "@aether/node/configuration/agent-folder";
 import { connectContext } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";
@@ -30,6 +31,7 @@ import {
   type AgentProvisioner,
   type AgentWork,
 } from "./agents.ts";
+import { openLocalEntrances } from "./member-entrances.ts";
 import { failIfEnded } from "./provision.ts";
 
 /** The caller holds the cluster's lock. */
@@ -40,10 +42,14 @@ export class LocalAgents implements AgentProvisioner {
   readonly #daemons: CloudProvider;
   /** The members that are to have an agent. */
   readonly #members: readonly string[];
+  readonly #hasEntrances: boolean;
 
   constructor(w: AgentWork, { name, identity, configuration }: Journal, folder: ClusterFolder) {
     const nodes = identity?.nodes ?? [];
-    const isWanted = (configuration as StoredConfiguration | null)?.["local"]?.["member_agents"] === true;
+    // A cluster of machines that was recovered on this computer must not start its workloads here.
+    const wasMadeHere = (configuration as StoredConfiguration | null)?.["cloud"]?.["provider"] === "local";
+    const roles = memberRolesIn(wasMadeHere ? configuration : null);
+    this.#hasEntrances = roles.entrances;
     this.#w = w;
     this.#cluster = name;
     this.#local = localAgentProvider(
@@ -52,7 +58,7 @@ export class LocalAgents implements AgentProvisioner {
       nodes.map(({ address }) => agentAddressOf(address)),
     );
     this.#daemons = localProvider(name, folder);
-    this.#members = isWanted ? nodes.map((node) => node.name) : [];
+    this.#members = roles.agents ? nodes.map((node) => node.name) : [];
   }
 
   /** Makes the processes what journal and rows say. Resolves with the names of those it started, when they are in contact. */
@@ -78,6 +84,7 @@ export class LocalAgents implements AgentProvisioner {
     const missing = this.#members.filter((name) => !kept.includes(name) && !down.has(name));
     for (const name of missing.filter((one) => rows.has(one))) await this.#revoke(name);
     await this.add(missing);
+    if (this.#hasEntrances) await openLocalEntrances(this.#w, missing);
     const started = restarted.filter((name) => kept.includes(name));
     await this.#awaitContact(started);
     return [...started, ...missing];

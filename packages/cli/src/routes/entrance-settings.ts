@@ -1,13 +1,12 @@
 /** The settings of an entrance: the flags, else what it has, else the defaults of its kind of cluster. */
 import { isIP } from "node:net";
 import type { EntranceSettings } from "@aether/core/entrance/settings";
-import { obstacleAt } from "@aether/node/agent/entrance/free-port";
 import type { Invocation } from "../shell/command.ts";
-import { exit, Failure, usage } from "../shell/failure.ts";
+import { usage } from "../shell/failure.ts";
+
+export { localDefaults } from "../provision/member-entrances.ts";
 
 export const machineDefaults: EntranceSettings = { address: "0.0.0.0", httpPort: 80, httpsPort: 443, proxy: "auto" };
-
-const portsTried = 100;
 
 export function withFlags(call: Invocation, { virtual: before, ...base }: EntranceSettings): EntranceSettings {
   checkFlags(call);
@@ -42,17 +41,4 @@ function checkFlags(call: Invocation): void {
     const value = call.integer(flag) ?? 1;
     if (value < 1 || value > max) throw usage(`--${flag} must be from 1 to ${max}`, "see: aether entrance open --help");
   }
-}
-
-/** The nodes share this computer and may lack root. Each gets a loopback address, so that all can have the same ports. */
-export async function localDefaults(others: readonly EntranceSettings[]): Promise<EntranceSettings> {
-  let last = 1;
-  while (others.some(({ address }) => address === `127.0.0.${last}`)) last++;
-  const address = `127.0.0.${last}`;
-  const firstFree = async (from: number): Promise<number> => {
-    for (let port = from; port < from + portsTried; port++) if ((await obstacleAt(address, port)) === null) return port;
-    throw new Failure(exit.failed, `${address} has no free port from ${from} on`, "name two with --http-port and --https-port");
-  };
-  const { httpPort = 8_080, httpsPort = 8_443 } = others.find((other) => other.address.startsWith("127.")) ?? {};
-  return { address, httpPort: await firstFree(httpPort), httpsPort: await firstFree(httpsPort), proxy: "auto" };
 }

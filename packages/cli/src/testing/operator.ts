@@ -54,6 +54,7 @@ export class Operator {
 
   /** Begins `aether WORDS` without waiting for it. */
   begin(words: readonly string[], env: Record<string, string> = {}): Running {
+    if (words.includes("bootstrap") && words.includes(this.file)) this.#declineMemberRoles();
     const child = spawn(this.node, [this.command, ...words], {
       env: {
         PATH: process.env["PATH"],
@@ -96,6 +97,20 @@ export class Operator {
           look();
         }),
     };
+  }
+
+  /**
+   * Most tests need no agents and no entrances, which a new cluster would start. So the file says that, unless it has `[members]`; with
+   * `member_agents` it keeps its agents. This waits for the bootstrap, because the commands of earlier releases refuse the section.
+   */
+  #declineMemberRoles(): void {
+    if (this.command !== builtCommand || !existsSync(this.file) || existsSync(join(this.clusterFolder, "pki"))) return;
+    const text = readFileSync(this.file, "utf8");
+    if (!text.includes("provider") || text.includes("[members]")) return;
+    writeFileSync(
+      this.file,
+      `${text}\n[members]\n${text.includes("member_agents") ? "" : "agents = false\n"}entrances = false\n`,
+    );
   }
 
   /** Runs `aether WORDS` to its end. */

@@ -1,6 +1,6 @@
 /**
  * Somebody at a terminal who types what a page says: bash in a folder of its own, with a HOME of its own, the real `aether`, and the
- * cluster file of the README as cluster.toml, with backups when they are asked for.
+ * cluster file of the README as cluster.toml, with backups when they are asked for, and members that run no workloads.
  */
 import { spawn } from "node:child_process";
 import {
@@ -36,7 +36,7 @@ export class PageShell {
     chmodSync(join(bin, "aether"), 0o755);
     // Typed lines may be long apart: a backup that comes by itself in between would be the newest one.
     const cluster = readFileSync(join(fixtures, "local.toml"), "utf8");
-    writeFileSync(join(this.folder, "cluster.toml"), `${cluster}\n[backup]\ndebounce = "1h"\n`);
+    writeFileSync(join(this.folder, "cluster.toml"), `${cluster}\n[members]\nagents = false\n[backup]\ndebounce = "1h"\n`);
     symlinkSync(join(fixtures, ".."), join(this.folder, "fixtures"));
     const home = join(this.folder, "home");
     mkdirSync(home);

@@ -5,6 +5,9 @@ import type { Installation } from "./installations.ts";
 export const claimFile = "/etc/aether/instance.json";
 export const uninstaller = "/etc/aether/uninstall.sh";
 const unitFile = "/etc/systemd/system/aetherd.service";
+/** Of the agent of a member that runs workloads. */
+const agentUnitFile = "/etc/systemd/system/aetherd-agent.service";
+const agentFolder = "/var/lib/aetherd-agent";
 
 export const preamble = `set -eu
 umask 022
@@ -37,12 +40,22 @@ export const writeFile = (path: string, mode: string, text: string): string =>
 export const stopWorkloads =
   "[ ! -d /var/lib/aether/tasks ] || /opt/aether/bin/node /opt/aether/aetherd.js agent --data-dir /var/lib/aether --stop-workloads";
 
+/** The unit goes last: a removal that was cut short finds it and goes on. */
+const removeMemberAgent = `if [ -e ${agentUnitFile} ]; then
+  systemctl stop aetherd-agent.service 2>/dev/null || ! systemctl is-active --quiet aetherd-agent.service
+  [ ! -d ${agentFolder}/tasks ] || /opt/aether/bin/node /opt/aether/aetherd.js agent --data-dir ${agentFolder} --stop-workloads
+  systemctl disable --quiet --no-reload aetherd-agent.service 2>/dev/null || true
+  systemctl reset-failed aetherd-agent.service 2>/dev/null || true
+  rm -rf ${agentFolder} ${agentUnitFile}.d ${agentUnitFile}
+fi`;
+
 const uninstallScript = `#!/bin/sh
 # Removes this machine's node with its data and keys: all that /etc/aether/installed lists.
 set -eu
 PATH="$PATH:/usr/sbin:/sbin"
 systemctl stop aetherd.service 2>/dev/null || ! systemctl is-active --quiet aetherd.service
 ${stopWorkloads}
+${removeMemberAgent}
 systemctl disable --quiet --no-reload aetherd.service 2>/dev/null || true
 systemctl reset-failed aetherd.service 2>/dev/null || true
 while read -r kind name; do

@@ -37,7 +37,7 @@ export function decideConfigure(world: World, { id, configuration, replaces }: t
     typeof change === "object" && key !== secretKey ? [`${key}: ${change.never}`] : [],
   );
   if (fixed.length > 0) return reject("conflict", `this cannot change: ${fixed.join("; ")}`, "another cluster can have it");
-  if (changes.some(({ change }) => change === "machines") && isMaking(world)) {
+  if (changes.some(({ key, change }) => change === "machines" || key === "members.agents") && isMaking(world)) {
     const message = "a machine is being made, and would be looked for under another description";
     return reject("not_ready", message, "try again when aether cluster status shows that it runs");
   }

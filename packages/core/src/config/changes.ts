@@ -75,12 +75,19 @@ export function compareConfigurations(
       (tree) => valueAt(tree, section, name) ?? valueAt(defaults, section, name),
     );
     if (JSON.stringify(before) === JSON.stringify(after) || (before !== null && before === references[key])) return [];
-    return [{ key, now: before, wanted: after, change: changeOf(key) }];
+    // A machine gets the unit of its agent when it is made.
+    const needsUnit = key === "members.agents" && after === true && valueAt(wanted, "cloud", "provider") !== "local";
+    return [{ key, now: before, wanted: after, change: needsUnit ? "machines" : changeOf(key) }];
   });
 }
 
-/** What the Schema fills in. */
-const defaults = Schema.decodeUnknownSync(ClusterFile)({ cluster: { name: "a" }, cloud: { provider: "local" } });
+/** What the Schema fills in, and what a stored configuration means by leaving a switch out. */
+const defaults = Schema.decodeUnknownSync(ClusterFile)({
+  cluster: { name: "a" },
+  cloud: { provider: "local" },
+  members: { agents: false, entrances: false },
+  local: { member_agents: false },
+});
 
 function valueAt(tree: unknown, section: string, name: string): Value | null {
   const table = (tree as Readonly<Record<string, Readonly<Record<string, Value>> | undefined>> | null)?.[section];

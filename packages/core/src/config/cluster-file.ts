@@ -15,6 +15,7 @@ import { ClusterFile, headerOf, sections } from "./cluster-schema.ts";
 import { hostsFaults } from "./hosts-rules.ts";
 import { hostOf, storedHosts, type HostsSettings } from "./hosts-settings.ts";
 import type { KeyDoc } from "./key-doc.ts";
+import type { MemberRoles } from "./member-roles.ts";
 import { backupOf, timingOf } from "./member-settings.ts";
 import { keyLimits, KeyTooLarge, scanPositions, type Path, type Position, type Positions } from "./positions.ts";
 import { timingFault, type RaftTiming } from "./raft-timing.ts";
@@ -39,6 +40,8 @@ export interface ClusterConfiguration {
   readonly hosts?: HostsSettings;
   /** Never null in a cloud; elsewhere null means: one is generated. */
   readonly security: { readonly clusterSecret: Redacted.Redacted | null };
+  /** Only the keys that the file has: see `withMemberRoles`. */
+  readonly members?: Partial<MemberRoles>;
   readonly local: { readonly basePort: number | null; readonly dataDir: string | null; readonly memberAgents?: true };
   readonly raft: RaftTiming;
   readonly history: { readonly keep: number };
@@ -71,6 +74,7 @@ export function parseClusterFile(text: string, sources: ReferenceSources): Clust
   else reader.hosts(decoded.success, tree);
   reader.provider(resolved);
   reader.timing(resolved);
+  reader.agents(resolved);
   if (reader.errors.length > 0 || Result.isFailure(decoded)) return failed(reader.errors);
   return { ok: configurationOf(decoded.success, reader.references) };
 }
@@ -233,6 +237,12 @@ class Reader {
       this.error(path, message, expected);
   }
 
+  agents(tree: Tree): void {
+    const [older, newer] = [valueAt(tree, ["local", "member_agents"]), valueAt(tree, ["members", "agents"])];
+    if (typeof older === "boolean" && newer === !older)
+      this.error(["local", "member_agents"], "member_agents contradicts [members] agents", "only [members] agents");
+  }
+
   timing(tree: Tree): void {
     const of = (name: string): number | undefined => {
       const value = valueAt(tree, ["raft", name]) ?? Number(docOf(["raft", name])?.default);
@@ -290,8 +300,11 @@ function configurationOf(file: ClusterFile, references: Readonly<Record<string, 
   const token = file.backup.remote_token;
   const { node_port: nodePort, bundle_url: bundleUrl = null } = file.cloud;
   const inventory = file.hosts.map((entry) => hostOf(entry, nodePort));
+  const isOffByOlderKey = file.cloud.provider === "local" && file.local.member_agents === false;
+  const members = { ...(isOffByOlderKey && { agents: false }), ...file.members };
   return {
     cluster: file.cluster,
+    ...(Object.keys(members).length > 0 && { members }),
     cloud: { provider: file.cloud.provider, region: file.cloud.region ?? null, instanceType: file.cloud.instance_type ?? null },
     security: { clusterSecret: secret === undefined ? null : Redacted.make(secret, { label: "cluster_secret" }) },
     machines: settingsOf(file),
@@ -340,6 +353,7 @@ export function redactConfiguration(c: ClusterConfiguration): Readonly<Record<st
       remote_ca: remoteCa,
       keep,
     },
+    ...(c.members && { members: c.members }),
   };
   const entries = Object.entries(plain).map(([section, keys]) => {
     const kept = Object.entries(keys).flatMap(([name, value]): [string, Plain][] => {

@@ -59,6 +59,30 @@ const security = Schema.Struct({
   }),
 });
 
+const optionalSwitch = Schema.optionalKey(Schema.Boolean.annotate({ expected: "true or false" }));
+const asItIs = "true in a new cluster; a running one keeps what it has";
+
+const members = Schema.Struct({
+  agents: key(optionalSwitch, {
+    type: "true or false",
+    doc:
+      "Whether the members run workloads, each through an agent in a second process. Set it to false where workloads are not trusted: " +
+      "a member's machine holds the cluster secret.",
+    rule: "true or false",
+    example: "true",
+    default: asItIs,
+  }),
+  entrances: key(optionalSwitch, {
+    type: "true or false",
+    doc:
+      "Whether members that run workloads also take the traffic of services: on ports 80 and 443, or on this computer on the first free " +
+      "ones from 8080 and 8443 on. Firewalls must let these in, and ports 20000 to 31999 between the nodes.",
+    rule: "true or false",
+    example: "true",
+    default: asItIs,
+  }),
+});
+
 const local = Schema.Struct({
   base_port: key(Schema.optionalKey(between(...portRange)), {
     type: "whole number",
@@ -75,12 +99,12 @@ const local = Schema.Struct({
     path: true,
     default: "a folder of the cluster's own under AETHER_HOME",
   }),
-  member_agents: key(orDefault(Schema.Boolean.annotate({ expected: "true or false" }), false), {
+  member_agents: key(optionalSwitch, {
     type: "true or false",
-    doc: "Whether each member is an agent too, in a second process.",
+    doc: "The older name of `[members] agents`. Taking `member_agents = true` out of a file turns the agents off.",
     rule: "true or false",
     example: "true",
-    default: "false",
+    default: "`[members] agents` decides",
   }),
 });
 
@@ -208,6 +232,7 @@ export const ClusterFile = Schema.Struct({
   cluster: section(cluster, "Name and size of the cluster."),
   cloud: section(cloud, "Where the cluster runs."),
   security: section(orDefault(security, {}), "The cluster's root of trust."),
+  members: section(orDefault(members, {}), "What the members do besides holding the log."),
   local: section(orDefault(local, {}), "Read only when the provider is local."),
   hosts: section(
     orDefault(Schema.Array(hosts), []),
@@ -232,7 +257,7 @@ export interface SectionDoc {
   readonly keys: ReadonlyMap<string, KeyDoc>;
 }
 
-const structs = { cluster, cloud, security, local, hosts, hetzner, aws, gcp, azure, raft, history, backup };
+const structs = { cluster, cloud, security, members, local, hosts, hetzner, aws, gcp, azure, raft, history, backup };
 
 /** The Schema's sections and keys in their order, read from its annotations. Throws on one that is not documented. */
 export const sections: ReadonlyMap<string, SectionDoc> = new Map(

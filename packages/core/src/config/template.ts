@@ -77,7 +77,8 @@ export function clusterFileTemplate({ provider, name, hosts = [] }: Template): s
     "cluster.size": entries.length < 3 ? "1" : "3",
     ...Object.fromEntries(first.map(([key, value]) => [`hosts.${key}`, value])),
     "cloud.provider": `"${provider}"`,
-    "local.member_agents": "true",
+    "members.agents": "true",
+    "members.entrances": "true",
     ...(!isCloud(provider)
       ? {}
       : {
@@ -99,7 +100,9 @@ export function clusterFileTemplate({ provider, name, hosts = [] }: Template): s
 function renderSection({ name, doc, keys }: SectionDoc, provider: Provider, said: Readonly<Record<string, string>>): string {
   // Machines in a cloud mean nothing elsewhere.
   const kept = provider === "hosts" ? cloudKeysOfHosts : ["provider"];
-  const shown = [...keys].filter(([key]) => name !== "cloud" || isCloud(provider) || kept.includes(key));
+  const shown = [...keys].filter(
+    ([key]) => key !== "member_agents" && (name !== "cloud" || isCloud(provider) || kept.includes(key)),
+  );
   const paragraphs = shown.map(([key, about]) => {
     const value = said[`${name}.${key}`];
     const example = (name === "cloud" ? values[provider][key] : undefined) ?? about.example;

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { access } from "node:fs/promises";
 import { isIP } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { memberRegistryVariable, watchMember } from "@aether/cloud/local/member-watch";
 import { decodeText } from "@aether/core/text/decode-text";
@@ -13,6 +14,7 @@ import { parseUpstreams } from "../agent/names/resolv-conf.ts";
 import { AgentProcess } from "../agent/process.ts";
 import { endWork } from "../agent/resources/end-work.ts";
 import { agentFolder } from "../configuration/agent-folder.ts";
+import { isOwnAddress, readMemberAgentFile } from "../configuration/member-agent-file.ts";
 import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
 import { LogTail } from "../process/log-tail.ts";
 import { standardLog } from "../process/log.ts";
@@ -26,6 +28,7 @@ Examples:
 
 Options:
   --data-dir DIR      default: STATE_DIRECTORY, else ${systemFolder}
+  --member DIR        be the agent of the member whose state folder this is
   --stop-workloads    stop the workloads of a stopped agent, and exit
 
 Environment:
@@ -62,8 +65,10 @@ export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv)
     if (args.includes("--help") || args.includes("-h")) process.stdout.write(usage);
     else if (args[0] === proxyFlag) await (await import("../agent/entrance/builtin/server.ts")).serveBuiltinProxy();
     else {
-      const folder = agentFolder(folderOf(args, env));
-      if (!args.includes("--stop-workloads")) return await runAgent(folder, env);
+      const { path, member } = optionsOf(args, env);
+      const folder = agentFolder(path);
+      if (!args.includes("--stop-workloads"))
+        return await runAgent(folder, member === undefined ? env : await besideMember(member, folder, env));
       await access(folder.path);
       await folder.locked(() => endWork(folder, "halt"));
     }
@@ -115,17 +120,42 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv): Promise<Ex
   return refuse({ message: "this node was revoked", hint: "to use this box again, join it with a new token" }, exitCodes.removed);
 }
 
-function folderOf(args: readonly string[], env: NodeJS.ProcessEnv): string {
+/** The environment for the agent of a member. One that has not joined, or has left, waits until the member has a token for it. */
+async function besideMember(member: string, folder: AgentFolder, env: NodeJS.ProcessEnv): Promise<NodeJS.ProcessEnv> {
+  const identity = await folder.readIdentity();
+  const hasJoined = identity !== null && identity.ended === undefined;
+  let file = await readMemberAgentFile(member);
+  while (!hasJoined && file?.token == null) file = await sleep(250).then(() => readMemberAgentFile(member));
+  if (identity?.ended !== undefined) await folder.locked(() => endWork(folder, "remove").then(() => folder.clear()));
+  if (file === null) return env;
+  const { name, addresses, host, token } = file;
+  // The machine may have got another address since.
+  const own = host !== null && isOwnAddress(host) ? host : "";
+  return {
+    AETHER_WORKLOAD_HOST: own,
+    ...env,
+    AETHER_NODE_NAME: name,
+    AETHER_JOIN: addresses.join(","),
+    AETHER_TOKEN: token ?? "",
+  };
+}
+
+function optionsOf(args: readonly string[], env: NodeJS.ProcessEnv): { path: string; member: string | undefined } {
   try {
     const { values } = parseArgs({
       args: [...args],
-      options: { "data-dir": { type: "string" }, "stop-workloads": { type: "boolean" } },
+      options: { "data-dir": { type: "string" }, member: { type: "string" }, "stop-workloads": { type: "boolean" } },
     });
-    if (values["data-dir"] !== "") return values["data-dir"] ?? given(env["STATE_DIRECTORY"]?.split(":")[0]) ?? systemFolder;
+    const path = values["data-dir"] ?? given(env["STATE_DIRECTORY"]?.split(":")[0]) ?? systemFolder;
+    if (path !== "") return { path, member: given(values.member) };
   } catch {
     // The parser's message would repeat the argument, which may be a token.
   }
-  throw new AgentFault("configuration", "the only options are --data-dir DIR and --stop-workloads", "see aetherd agent --help");
+  throw new AgentFault(
+    "configuration",
+    "the only options are --data-dir DIR, --member DIR and --stop-workloads",
+    "see aetherd agent --help",
+  );
 }
 
 function joinSettings(folder: AgentFolder, addresses: readonly string[], env: NodeJS.ProcessEnv): JoinSettings {

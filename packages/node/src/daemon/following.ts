@@ -1,7 +1,11 @@
 /** What a running member learns from its peers and from the log about itself: statuses, addresses, configuration. */
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
 import type { EventStore } from "@aether/store/types";
 import { type ChangingBackups } from "../backup/changing-service.ts";
 import type { PeerTransport } from "../transport/peer-transport.ts";
+import { startMemberAgent } from "../controllers/member-agent.ts";
+import { paths } from "../enrolment/start-script.ts";
 import { startOwnAddress } from "../controllers/own-address.ts";
 import { startPeerRounds } from "../controllers/peer-rounds.ts";
 import type { RunningMember } from "../member/member.ts";
@@ -68,6 +72,24 @@ export function followAddresses(
     stopTelling();
     unsubscribe();
   };
+}
+
+/** Only on a machine that has the unit of a member's agent. AETHER_ROOT stands for the disk of a machine in tests. */
+export function followMemberRoles(d: Aetherd, store: EventStore, gateway: Gateway): () => void {
+  const { configuration, log, dialAt } = d;
+  if (configuration.fleet === null || !existsSync(`${process.env["AETHER_ROOT"] ?? ""}${paths.memberAgentUnit}`))
+    return () => undefined;
+  const folder = dirname(configuration.dataDir);
+  return startMemberAgent({
+    configuration,
+    folder,
+    world: () => store.world,
+    now: d.clock.now,
+    ca: () => d.tls.ca,
+    dialAt,
+    gateway,
+    log,
+  });
 }
 
 /** Takes what the cluster's row says as soon as it is applied. Raft's timing waits for the next start. */

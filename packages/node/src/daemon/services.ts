@@ -41,7 +41,7 @@ import { StreamService } from "../streams/service.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import { leaderOf, ownStatus } from "./own-status.ts";
 import { artifactsOf, backupsOf } from "./stores.ts";
-import { followAddresses, followConfiguration, roundsOf } from "./following.ts";
+import { followAddresses, followConfiguration, followMemberRoles, roundsOf } from "./following.ts";
 import { startWatching, type Watching } from "./watching.ts";
 
 export interface Services {
@@ -94,11 +94,14 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
     alerts: alertControllers({ ...d.configuration, ...switches, gateway, sight, agents, samples: watching.telemetry.feed }),
     heard: () => heard,
   });
-  const [unfollowAddresses, unfollow] = [followAddresses(d, member, gateway), followConfiguration(d, store, backups)];
+  const followed = [
+    followConfiguration(d, store, backups),
+    followAddresses(d, member, gateway),
+    followMemberRoles(d, store, gateway),
+  ];
   const stop = stopperOf(d, member, async () => {
     for (const service of [agents, rotation, access, artifacts, scaling]) service.stop();
-    unfollow();
-    unfollowAddresses();
+    for (const unfollow of followed) unfollow();
     await controllers.stop();
     await watching.stop();
     await backups.stop();

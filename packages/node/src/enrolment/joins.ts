@@ -26,6 +26,8 @@ export interface JoinsGiven {
   readonly daemon: Pick<Encoded, "raft" | "history" | "backup">;
   /** What the nodes get beside the cluster secret. */
   readonly files: Omit<SecretFiles, "clusterSecret">;
+  /** Whether the machines of members get an agent too. */
+  readonly memberAgents?: boolean;
 }
 
 /** Where and how large. */
@@ -86,7 +88,7 @@ export async function makeJoins(g: JoinsGiven): Promise<Joins> {
       const named = { key: { cluster: g.cluster.name, node, attempt }, name: node, address: `*:${g.settings.nodePort}` };
       const machine = g.machineOf?.({ zone, size });
       if (agent === undefined) {
-        const userData = userDataFor(joinFileOf({ node, attempt }), bundle, joinVersion);
+        const userData = userDataFor(joinFileOf({ node, attempt }), bundle, joinVersion, g.memberAgents);
         return { ...named, ...(machine && { machine }), labels: nodeLabels(g.cluster, node), userData };
       }
       const token = redact(agentToken({ node, attempt }).text);

@@ -1,8 +1,8 @@
 /** What runs on a new machine before aetherd does: a script of POSIX sh and a unit of systemd. */
 import { quoted } from "@aether/core/text/shell-quote";
 import { agentServiceSettings } from "../process/agent-unit.ts";
-import { finalExitCodes } from "../process/exit-codes.ts";
-import { daemonNodeOptions } from "../process/node-options.ts";
+import { exitCodes, finalExitCodes } from "../process/exit-codes.ts";
+import { agentNodeOptions, daemonNodeOptions } from "../process/node-options.ts";
 import type { JoinFileVersion } from "./join-file.ts";
 
 /** From where the machine gets Node and aetherd: the URL, and the SHA-256 of the file as 64 hex digits. */
@@ -31,6 +31,8 @@ export const paths = {
   unit: "/etc/systemd/system/aetherd.service",
   home: "/opt/aether",
   state: "/var/lib/aether",
+  /** On the machine of a member that runs workloads. */
+  memberAgentUnit: "/etc/systemd/system/aetherd-agent.service",
 } as const;
 
 /** Where each version of the join file lies, and the option of aetherd that names it. */
@@ -150,6 +152,29 @@ RestartSec=2
 RestartPreventExitStatus=${finalExitCodes.join(" ")}
 LimitNOFILE=65536
 ${as === "agent" ? agentServiceSettings : memberSandbox}
+
+[Install]
+WantedBy=multi-user.target
+`;
+
+/**
+ * A member's agent is a unit of its own, as root: only so can its workloads run as users who cannot read the member's folder. It starts
+ * again also after it has left, and then waits for another token. An aetherd of before 0.6.0 ends with the code for a wrong option.
+ */
+export const memberAgentUnit = `[Unit]
+Description=Aether agent of this member
+After=aetherd.service
+
+[Service]
+ExecStart=${aetherdLine(agentNodeOptions)} agent --member ${paths.state}
+StateDirectory=aetherd-agent
+StateDirectoryMode=0700
+TimeoutStopSec=30
+Restart=always
+RestartSec=3
+RestartPreventExitStatus=${exitCodes.usage}
+LimitNOFILE=65536
+${agentServiceSettings}
 
 [Install]
 WantedBy=multi-user.target

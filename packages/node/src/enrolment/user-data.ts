@@ -2,11 +2,12 @@
  * What a new machine is given by the vendor: a cloud-config whose body is JSON, which is YAML too. Readable to every process of the machine:
  * the one secret in it is the join token.
  */
+import { basename } from "node:path";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
 import { agentNodeOptions, daemonNodeOptions } from "../process/node-options.ts";
 import { joinFileText, type JoinFile, type JoinFileVersion } from "./join-file.ts";
-import { joinFileNames, paths, startScript, unit, type Bundle, type StartAs } from "./start-script.ts";
+import { joinFileNames, memberAgentUnit, paths, startScript, unit, type Bundle, type StartAs } from "./start-script.ts";
 
 const head = "#cloud-config\n";
 
@@ -14,8 +15,23 @@ const head = "#cloud-config\n";
  * At most 16 KiB are for all vendors; this is some 4 KiB. The same arguments give the same text, in every release: providers know an
  * attempt by its digest. An aetherd of any release joins with either version.
  */
-export const userDataFor = (joinFile: JoinFile, bundle: Bundle | null, version: JoinFileVersion = 1): Redacted =>
-  userDataOf(version === 1 ? cloudConfigFor(joinFile, bundle, 1) : anyReleaseConfig(joinFile, bundle));
+export const userDataFor = (
+  joinFile: JoinFile,
+  bundle: Bundle | null,
+  version: JoinFileVersion = 1,
+  hasAgent = false,
+): Redacted =>
+  userDataOf(withMemberAgent(version === 1 ? cloudConfigFor(joinFile, bundle, 1) : anyReleaseConfig(joinFile, bundle), hasAgent));
+
+/** For a member that runs workloads. Without an agent the text stays that of earlier releases. */
+export function withMemberAgent(config: CloudConfig, hasAgent: boolean): CloudConfig {
+  if (!hasAgent) return config;
+  const name = basename(paths.memberAgentUnit);
+  return {
+    write_files: [...config.write_files, { path: paths.memberAgentUnit, permissions: "0644", content: memberAgentUnit }],
+    runcmd: [...config.runcmd, ["systemctl", "enable", name], ["systemctl", "start", "--no-block", name]],
+  };
+}
 
 /** Version 2, for a machine whose aetherd is not known yet. */
 export const anyReleaseConfig = (joinFile: JoinFile, bundle: Bundle | null): CloudConfig =>

@@ -6,6 +6,7 @@ import { machineOf, sizesOf, zonesOf } from "@aether/cloud/machine";
 import type { CloudProvider } from "@aether/cloud/provider";
 import { paceOf, processSeams, providerOf } from "@aether/cloud/provider-of";
 import { cloudSettingsOf, type CloudSettings } from "@aether/core/config/cloud-settings";
+import { memberRolesIn } from "@aether/core/config/member-roles";
 import type { NodeFile } from "@aether/core/config/node-file";
 import { joinedMembers } from "@aether/core/node/state";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
@@ -107,6 +108,7 @@ const joinsOf = (p: ConnectParts, settings: CloudSettings, { clusterSecret, prov
     machineOf: (place) => machineOf(settings, place),
     daemon: { raft, history, backup: { ...backup, remoteToken: null } },
     files: { backupToken: p.settings.token, providerEnv },
+    memberAgents: memberRolesIn(p.machines).agents,
   });
 };
 

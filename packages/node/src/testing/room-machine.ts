@@ -6,6 +6,7 @@ import { mkdir, open, readdir, readFile, rm, symlink, writeFile } from "node:fs/
 import { dirname, join } from "node:path";
 import { parseEnv } from "node:util";
 import { make as redact } from "effect/Redacted";
+import { endWorkIn } from "../configuration/agent-folder.ts";
 import { bundleMark, paths } from "../enrolment/start-script.ts";
 import { readUserData } from "../enrolment/user-data.ts";
 import { parseUnit, type UnitFile } from "./unit-file.ts";
@@ -32,10 +33,11 @@ export class RoomMachine {
   readonly #parts: MachineParts;
   /** Switched on, in the vendor's eyes; a start that waits in the queue is not made when it has become false. */
   #isOn = true;
-  #daemon: ChildProcess | null = null;
+  /** By the unit's file. */
+  readonly #daemons = new Map<string, ChildProcess>();
   #script: ChildProcess | null = null;
   #restarts = 0;
-  #waking: NodeJS.Timeout | undefined;
+  readonly #waking = new Map<string, NodeJS.Timeout>();
   /** One thing after the other. */
   #queue: Promise<void> = Promise.resolve();
 
@@ -49,7 +51,7 @@ export class RoomMachine {
 
   /** Of its daemon, while one runs. */
   get pid(): number | null {
-    return this.#daemon?.pid ?? null;
+    return this.#daemons.get(join(this.root, paths.unit))?.pid ?? null;
   }
 
   boot(userData: string): Promise<void> {
@@ -111,11 +113,13 @@ export class RoomMachine {
   /** `which`: what systemctl was told to start, or to start at each boot. */
   async #startUnits(which: "start" | "enable"): Promise<void> {
     const names = await readdir(join(this.root, "run", which)).catch(() => []);
-    if (!this.#isOn || this.#daemon !== null) return;
-    for (const name of names) await this.#startUnit(join(this.root, dirname(paths.unit), name));
+    // aetherd.service comes first: the agent's unit is ordered after it.
+    for (const name of names.toSorted((a, b) => a.length - b.length))
+      await this.#startUnit(join(this.root, dirname(paths.unit), name));
   }
 
   async #startUnit(file: string): Promise<void> {
+    if (!this.#isOn || this.#daemons.has(file)) return;
     const unit = parseUnit(await readFile(file, "utf8"));
     for (const command of unit.before) {
       const code = await this.#run(command.map((word) => this.#onDisk(word)));
@@ -133,40 +137,37 @@ export class RoomMachine {
     const daemon = spawn(program, args, { cwd: this.root, env, detached: true, stdio: ["ignore", log.fd, log.fd] });
     daemon.once("error", (error) => void this.#say(`cannot start ${program}: ${error.message}`));
     daemon.once("exit", (code, signal) => {
-      this.#daemon = null;
+      this.#daemons.delete(file);
       const isFailure = code === null ? signal !== "SIGTERM" : code !== 0 && !unit.restart.notOn.has(code);
-      if (isFailure && unit.restart.onFailure) this.#startLater(unit, file);
+      if (unit.restart.always ? !unit.restart.notOn.has(code ?? -1) : isFailure && unit.restart.onFailure)
+        this.#startLater(unit, file);
     });
-    this.#daemon = daemon;
+    this.#daemons.set(file, daemon);
     await log.close();
   }
 
   #startLater(unit: UnitFile, file: string): void {
     if (!this.#isOn || this.#restarts >= restartsMax) return;
     this.#restarts += 1;
-    this.#waking = setTimeout(() => {
-      void this.#then(async () => {
-        if (this.#isOn && this.#daemon === null) await this.#startUnit(file);
-      });
-    }, unit.restart.afterMs);
+    this.#waking.set(
+      file,
+      setTimeout(() => void this.#then(() => this.#startUnit(file)), unit.restart.afterMs),
+    );
   }
 
   #pullThePlug(): void {
     this.#isOn = false;
-    clearTimeout(this.#waking);
-    for (const running of [this.#script, this.#daemon]) kill(running, "SIGKILL");
+    this.#waking.forEach(clearTimeout);
+    for (const running of [this.#script, ...this.#daemons.values()]) kill(running, "SIGKILL");
   }
 
   async #end(how: "graceful" | "hard"): Promise<void> {
     this.#isOn = false;
-    clearTimeout(this.#waking);
-    const daemon = this.#daemon;
-    if (daemon === null || daemon.exitCode !== null || daemon.signalCode !== null) return;
-    const ended = once(daemon, "exit");
-    kill(daemon, how === "hard" ? "SIGKILL" : "SIGTERM");
-    const late = setTimeout(() => kill(daemon, "SIGKILL"), 30_000);
-    await ended;
-    clearTimeout(late);
+    this.#waking.forEach(clearTimeout);
+    await Promise.all([...this.#daemons.values()].map((daemon) => end(daemon, how)));
+    // Workloads and proxies outlive their agent, but not their machine.
+    const agent = join(this.root, "var/lib/aetherd-agent");
+    if (existsSync(agent)) await endWorkIn(agent, "kill");
   }
 
   /** A path on the machine as the computer knows it: on its disk if it is there, and otherwise the computer's own program. */
@@ -177,7 +178,14 @@ export class RoomMachine {
 
   #environment(): Record<string, string> {
     const PATH = `${this.#parts.tools}:${process.env["PATH"] ?? "/usr/bin:/bin"}`;
-    return { ...this.#parts.env(), PATH, HOME: this.root, AETHER_ROOT: this.root, AETHER_RETRY_S: "1" };
+    return {
+      AETHER_DNS_UPSTREAM: "none",
+      ...this.#parts.env(),
+      PATH,
+      HOME: this.root,
+      AETHER_ROOT: this.root,
+      AETHER_RETRY_S: "1",
+    };
   }
 
   /** Resolves with the exit code, or null when it was killed. */
@@ -205,6 +213,15 @@ export class RoomMachine {
   async #say(line: string): Promise<void> {
     await writeFile(this.logFile, `${line}\n`, { flag: "a" }).catch(() => undefined);
   }
+}
+
+async function end(daemon: ChildProcess, how: "graceful" | "hard"): Promise<void> {
+  if (daemon.exitCode !== null || daemon.signalCode !== null) return;
+  const ended = once(daemon, "exit");
+  kill(daemon, how === "hard" ? "SIGKILL" : "SIGTERM");
+  const late = setTimeout(() => kill(daemon, "SIGKILL"), 30_000);
+  await ended;
+  clearTimeout(late);
 }
 
 /** With all that it started: each is the head of a group of its own. */

@@ -7,7 +7,12 @@ export interface UnitFile {
   readonly environmentFiles: readonly string[];
   /** Below /var/lib. */
   readonly stateDirectory: string | null;
-  readonly restart: { readonly onFailure: boolean; readonly afterMs: number; readonly notOn: ReadonlySet<number> };
+  readonly restart: {
+    readonly always: boolean;
+    readonly onFailure: boolean;
+    readonly afterMs: number;
+    readonly notOn: ReadonlySet<number>;
+  };
   readonly stopMs: number;
 }
 
@@ -25,6 +30,7 @@ export function parseUnit(text: string): UnitFile {
     environmentFiles: all("EnvironmentFile"),
     stateDirectory: all("StateDirectory").at(-1) ?? null,
     restart: {
+      always: last("Restart", "no") === "always",
       onFailure: last("Restart", "no") === "on-failure",
       afterMs: Number(last("RestartSec", "0.1")) * 1_000,
       notOn: new Set(last("RestartPreventExitStatus", "").split(" ").map(Number)),
