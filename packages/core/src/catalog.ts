@@ -247,6 +247,8 @@ export const eventCatalog: ReadonlyMap<string, { readonly noun: string; readonly
   ["NodeRebootFailed", { noun: "node-reboot", times: [] }],
   ["NodeRebootSkipped", { noun: "node-reboot", times: [] }],
   ["NodeRebootForgotten", { noun: "node-reboot", times: [] }],
+  ["DisruptionBegun", { noun: "disruption", times: ["until"] }],
+  ["DisruptionEnded", { noun: "disruption", times: [] }],
   ["ChassisSet", { noun: "chassis", times: [] }],
   ["ChassisVlansWanted", { noun: "chassis", times: [] }],
   ["ChassisCheckRequested", { noun: "chassis", times: [] }],

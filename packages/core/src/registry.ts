@@ -19,6 +19,7 @@ import { declaredNouns } from "./fleet-file/nouns.ts";
 import { generation } from "./generation/generation.ts";
 import { imageToken } from "./image-token/image-token.ts";
 import { instanceCondition } from "./instance-condition/instance-condition.ts";
+import { disruption } from "./disruption-rules/disruption.ts";
 import { instance } from "./instance/instance.ts";
 import { makeRegistry, type Registry } from "./kernel/registry.ts";
 import type { Noun } from "./kernel/noun.ts";
@@ -78,6 +79,7 @@ const listed: readonly Noun[] = [
   power,
   reboot,
   nodeReboot,
+  disruption,
   chassis,
   fencing,
   fence,

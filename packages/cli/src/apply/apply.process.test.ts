@@ -3,12 +3,13 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { BackupsAnswer, ClusterAnswer, MemberAnswer, SettingsAnswer } from "../context/api.ts";
+import type { BackupsAnswer, ClusterAnswer, MemberAnswer, SettingsAnswer, Written } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";
 import { readContexts } from "../context/contexts.ts";
 import { exit } from "../shell/failure.ts";
 import { Operator } from "../testing/operator.ts";
 import { lostWrites, startStream } from "../testing/stream-of-writes.ts";
+import { withApi } from "../testing/with-api.ts";
 
 const local = '[cluster]\nname = "{name}"\n[cloud]\nprovider = "local"\n';
 
@@ -17,12 +18,12 @@ describe("aether cluster apply", () => {
   const changed = join(operator.folder, "changed.toml");
   const remote = join(operator.folder, "remote.git");
   const write = (text: string): void => writeFileSync(changed, local.replace("{name}", "apply") + text);
-  const ask = async <A>(path: string, member?: string): Promise<A> => {
+  const ask = async <A>(path: string, member?: string, method: "GET" | "POST" = "GET"): Promise<A> => {
     const [context] = (await readContexts(operator.home)).contexts;
     if (context === undefined) throw new Error("there is no context");
     const connection = await connectContext(context);
     try {
-      return await (member === undefined ? connection.api : connection.member(member)).call<A>("GET", path);
+      return await (member === undefined ? connection.api : connection.member(member)).call<A>(method, path);
     } finally {
       connection.close();
     }
@@ -99,5 +100,25 @@ describe("aether cluster apply", () => {
     expect(file.raft).toEqual({ tickMs: 60, electionTicks: 20, heartbeatTicks: 2 });
     const there = await operator.begin(["cluster", "bootstrap", "--config", changed], env).ended;
     expect([there.code, there.stderr]).toEqual([exit.done, expect.not.stringContaining("apply the file")]);
+  });
+
+  it("gives the budget back after its restarts, and a member refuses a restart while another has it", async () => {
+    const addresses = (operator.journal().identity?.nodes ?? []).map(({ address }) => address);
+    const holder = async () => (await ask<{ disruption: unknown }>("/v1/disruption")).disruption;
+    await expect.poll(holder).toBeNull();
+    const before = await members();
+    const { index } = await withApi(operator.home, (api) =>
+      api.call<Written>("POST", "/v1/disruption", { body: { purpose: "replace", node: "n1", forMs: 60_000 } }),
+    );
+    await expect(ask("/v1/member/restart", addresses[1], "POST")).rejects.toThrow("admin is replacing member n1");
+    expect((await operator.run("cluster", "status")).stdout).toContain("admin is replacing member n1");
+    await withApi(operator.home, (api) => api.call("POST", "/v1/disruption/end", { body: { index } }));
+    expect((await members()).map(({ started }) => started)).toEqual(before.map(({ started }) => started));
+  });
+
+  it("refuses a restart at once when another member has died", async () => {
+    await operator.killMember("n3");
+    const n2 = operator.journal().identity?.nodes[1]?.address;
+    await expect(ask("/v1/member/restart", n2, "POST")).rejects.toThrow("n2 cannot be spared");
   });
 });

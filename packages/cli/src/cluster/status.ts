@@ -1,4 +1,5 @@
 import { apiPaths } from "@aether/core/api/client-paths";
+import type { DisruptionShown } from "@aether/core/disruption-rules/routes";
 import type { FenceShown } from "@aether/core/fence/shapes";
 import { dutyWord } from "@aether/core/node/transitions";
 import type { RotationShown } from "@aether/core/rotation/routes";
@@ -22,6 +23,8 @@ import { connectContext, contextOf, type Connection } from "../context/connectio
 import { findExpiring, renderExpiring, type Expiring } from "./expiring.ts";
 import { keepEndpoints } from "./keep-endpoints.ts";
 import { ownTenant } from "../identity/person.ts";
+import { findDisruption } from "../members/disruption.ts";
+import { printable } from "../shell/printable.ts";
 import { viewCluster, type ClusterView, type MemberView } from "../members/members.ts";
 import { findPromotions, renderPromotions, type Promotion } from "./promotions-text.ts";
 import { renderNotes } from "./status-notes.ts";
@@ -44,6 +47,7 @@ export type StatusView = ClusterView & {
   readonly backup: BackupsView | null;
   readonly upgrade?: UpgradeStatus | null;
   readonly rotation?: RotationShown;
+  readonly disruption?: DisruptionShown;
   readonly expiring?: readonly Expiring[];
   readonly workloads?: WorkloadCounts;
   readonly fences?: readonly FenceShown[];
@@ -65,13 +69,14 @@ async function look(call: Invocation, shell: Shell): Promise<StatusView> {
     );
   const connection = await connectContext(context);
   try {
-    const [upgrade, seen, backup, workloads, fences, rotation] = await Promise.all([
+    const [upgrade, seen, backup, workloads, fences, rotation, disruption] = await Promise.all([
       readUpgrade(connection.api, "stale"),
       viewCluster(connection, shell.home),
       backupsOf(connection),
       countWorkloads(connection.api, askMs),
       orNull(allItems(connection.api, fencesRoute, { stale: true, timeoutMs: askMs })),
       findRotation(connection.api, askMs),
+      findDisruption(connection.api, askMs),
     ]);
     // Members that were starting a moment ago may be there by now.
     const view =
@@ -88,6 +93,7 @@ async function look(call: Invocation, shell: Shell): Promise<StatusView> {
       backup,
       upgrade: upgradeStatus(view, upgrade),
       ...(rotation !== null && isRunning(rotation.phase) && { rotation }),
+      ...(disruption && { disruption }),
       ...(workloads && { workloads }),
       ...(fences !== null && fences.items.length > 0 && { fences: fences.items }),
       ...(promotions.length > 0 && { promotions }),
@@ -166,6 +172,7 @@ export function renderStatus(view: StatusView, shell: Pick<Shell, "paint" | "col
     view.fleet === null || view.fleet === undefined ? "" : renderFleet(view.fleet, Date.now(), paint),
     renderUpgrade(view.upgrade ?? null),
     renderRunningRotation(view.rotation),
+    view.disruption ? `${printable(view.disruption.message)}; no other member is taken down meanwhile\n` : "",
     renderNotes(view, paint),
     renderExpiring(view.expiring ?? [], paint),
     renderTable(columns(view, paint), view.members, wide, shell.columns),

@@ -1,5 +1,6 @@
 /** Whether a cluster can do without one node. A member that answers this computer may still be cut off from its peers. */
 import { apiPaths } from "@aether/core/api/client-paths";
+import { votersNeeded } from "@aether/core/disruption/spare";
 import { viewCluster } from "../members/members.ts";
 import type { MemberAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
@@ -18,13 +19,14 @@ export async function requireQuorumWithout(connection: Connection, home: string,
       others.map(async ({ answers, address }) => answers && isCurrentVoter(connection, address ?? "")),
     );
     const count = current.filter(Boolean).length;
-    if (count >= quorum.needed) return;
-    if (others.length < quorum.needed || performance.now() >= until) {
+    const needed = votersNeeded(quorum.voters - 1, "stop");
+    if (count >= needed) return;
+    if (others.length < needed || performance.now() >= until) {
       const missing = others.filter((_, at) => !current[at]);
       const reasons = missing.map(({ name, answers }) => `; ${name} ${answers ? "is cut off or behind" : "does not answer"}`);
       throw new Failure(
         exit.rejected,
-        `no quorum would hold without ${node}: ${quorum.needed} needed, ${count} left${reasons.join("")}`,
+        `no quorum would hold without ${node}: ${needed} needed, ${count} left${reasons.join("")}`,
         "first bring back or replace the nodes that are down; a cluster needs three nodes for this",
       );
     }

@@ -6,6 +6,7 @@ import { withClusterLock } from "../provider/local-cluster.ts";
 import { viewCluster, type ClusterView } from "../members/members.ts";
 import type { NodeAnswer } from "../context/api.ts";
 import { connect, connectContext, type Connection } from "../context/connection.ts";
+import { takeBudgetToReplace } from "../members/disruption.ts";
 import { nodeNamed } from "../members/node-name.ts";
 import { askDuty, followNode, readNode } from "../members/row.ts";
 import type { Invocation, Run } from "../shell/command.ts";
@@ -30,6 +31,8 @@ interface Replacing {
   readonly progress: Follow;
   readonly cluster: HostsCluster;
   readonly view: ClusterView;
+  /** Takes the budget for disruptions, until the command ends. */
+  readonly takeBudget: (node: string) => Promise<void>;
 }
 
 export const run: Run = async (call, shell) => {
@@ -41,7 +44,14 @@ export const run: Run = async (call, shell) => {
       const view = await viewWithLeader(all, shell);
       const endpoints = view.members.flatMap(({ answers, address }) => (answers && address !== null ? [address] : []));
       const living = await connectContext({ ...all.context, endpoints });
-      return replace({ call, shell, progress, view, cluster: await open() }, living).finally(() => living.close());
+      let giveBack = (): Promise<unknown> => Promise.resolve();
+      const takeBudget = async (node: string) => void (giveBack = await takeBudgetToReplace(living.api, node, waitMs));
+      try {
+        return await replace({ call, shell, progress, view, takeBudget, cluster: await open() }, living);
+      } finally {
+        await giveBack();
+        living.close();
+      }
     });
     progress.end();
     printResult(call, shell, done, `${done.name} is on duty on ${done.host}, as member ${done.member}`);
@@ -92,7 +102,7 @@ const attemptOf = ({ labels }: Installation): number => Number(labels[bookKeys.a
 
 /** The node as the journal has it from now on: on its new host, or where an interrupted run has put it. */
 async function decide(
-  { call, shell, cluster, progress, view }: Replacing,
+  { call, shell, cluster, progress, view, takeBudget }: Replacing,
   connection: Connection,
   row: NodeAnswer,
 ): Promise<JournalNode> {
@@ -129,6 +139,7 @@ async function decide(
   );
   // The question may have been open for long. And only the stop shows whether the others reach each other without this node.
   await othersHold(catchUpMs);
+  await takeBudget(name);
   await cluster.service(name, "stop");
   await othersHold(electionMs).catch(async (error: unknown) => {
     await cluster.service(name, "start");

@@ -3,6 +3,7 @@
  * calls says which members want it. A run that was interrupted is gone on with by the next one: it asks again.
  */
 import { apiPaths } from "@aether/core/api/client-paths";
+import { votersNeeded } from "@aether/core/disruption/spare";
 import { entriesBehindMax } from "@aether/node/release/spare";
 import { viewCluster, type MemberView } from "./members.ts";
 import type { MemberAnswer } from "../context/api.ts";
@@ -68,23 +69,33 @@ export async function askMember(
 async function restartOne(r: Rolling, member: MemberView): Promise<void> {
   const { name } = member;
   const wait = { withinMs: r.withinMs, say: r.say, hint: "aether cluster status shows who is missing; run this again then" };
-  await waitFor({ ...wait, what: `a quorum stands without ${name}` }, () => othersHold(r, name));
-  const before = await askMember(r, member);
-  r.say(`restarting ${name}`);
-  await beginAnew(r, member);
-  const goal = before?.applied ?? 0;
+  const before = await waitFor({ ...wait, what: `a quorum stands without ${name}` }, () => askForRestart(r, member));
+  if (before === null) return;
+  const goal = before.applied;
   await waitFor({ ...wait, what: `${name} is back and has caught up` }, async () => {
     const now = await askMember(r, member);
-    if (now === null || (now.started === before?.started && now.pid === before?.pid)) return { waiting: `waiting for ${name}` };
+    if (now === null || (now.started === before.started && now.pid === before.pid)) return { waiting: `waiting for ${name}` };
     if (now.leader === null || now.applied < goal) return { waiting: `${name} at ${now.applied} of ${goal}` };
     return { ready: null };
   });
 }
 
-async function beginAnew({ connection }: Rolling, { address }: MemberView): Promise<void> {
-  const api = connection.member(address ?? "");
+/** Ready with the member as it was before; or with null when somebody else has restarted it meanwhile. */
+async function askForRestart(r: Rolling, member: MemberView): Promise<Probed<MemberAnswer | null>> {
+  const spare = await othersHold(r, member.name);
+  if ("waiting" in spare) return spare;
+  const before = await askMember(r, member);
+  if (before === null) return { waiting: `${member.name} does not answer` };
+  if (!r.wants(before)) return { ready: null };
+  const api = r.connection.member(member.address ?? "");
   try {
-    await api.call("POST", apiPaths.member.restart, { timeoutMs: askMs });
+    await api.call("POST", apiPaths.member.restart, { timeoutMs: 5 * askMs });
+    r.say(`restarting ${member.name}`);
+    return { ready: before };
+  } catch (error) {
+    if (error instanceof Failure && (error.reason === "quorum_at_risk" || error.code === exit.notReady))
+      return { waiting: error.message };
+    throw error;
   } finally {
     api.close();
   }
@@ -113,13 +124,13 @@ async function waitForSpare(r: Pick<Rolling, "connection" | "home">, name: strin
 
 const spareMs = 5_000;
 
-/** One or two members cannot do without one: then all others are enough. */
+/** As this computer sees it. The member checks again, and takes the budget for disruptions. */
 export async function othersHold(r: Pick<Rolling, "connection" | "home">, name: string): Promise<Probed<null>> {
   const { members, quorum, leader, index } = await viewCluster(r.connection, r.home);
   if (leader === null) return { waiting: "there is no leader" };
   const others = members.filter((one) => one.name !== name && one.duty !== "joining" && one.duty !== "shutting-down");
   const missing = others.filter((one) => !one.answers || one.applied === null || index - one.applied > entriesBehindMax);
-  const needed = Math.min(quorum.needed, quorum.voters - 1);
+  const needed = votersNeeded(quorum.voters - 1, "restart");
   if (others.length - missing.length >= needed) return { ready: null };
   const who = missing.map((one) => `${one.name} ${one.answers ? "has not caught up" : "does not answer"}`);
   return { waiting: [...who, `${needed} besides ${name} are needed`].join(", ") };

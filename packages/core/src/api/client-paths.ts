@@ -198,6 +198,11 @@ export const apiPaths = {
     request: (id: string) => `/v1/reboots/${encode(id)}`,
     cancel: (id: string) => `/v1/reboots/${encode(id)}/cancel`,
   },
+  disruption: {
+    get: "/v1/disruption",
+    begin: "/v1/disruption",
+    end: "/v1/disruption/end",
+  },
   chassis: {
     list: "/v1/chassis",
     get: (name: string) => `/v1/chassis/${encode(name)}`,

@@ -113,7 +113,9 @@ export const memberRoutes = routeGroup("member", "One member, for itself.", {
     path: "/v1/member/restart",
     roles: ["operator"],
     summary: "Start this member anew",
-    description: "It hands over leadership, ends in order and begins again as the same process.",
+    description:
+      "It hands over leadership, ends in order and begins again as the same process. It refuses while the quorum cannot spare it, " +
+      "or another member is being disrupted.",
     success: RestartAnswer,
   }),
 });

@@ -1,6 +1,8 @@
 /** What keeps a node from being switched off. */
 import { agents, type AgentRow } from "../agent/state.ts";
 import { isDrained } from "../agent/transitions.ts";
+import { votersNeeded, type Absence } from "../disruption/spare.ts";
+import { describeDisruption, disruptionBeside } from "../disruption/state.ts";
 import { fencings } from "../fencing/state.ts";
 import { currentGeneration, generations } from "../generation/state.ts";
 import type { Stored, World } from "../kernel/world.ts";
@@ -17,6 +19,20 @@ type Held = FenceRow["hold"];
 export const isGoingDown = (world: World, node: string): boolean =>
   world.countBy("power", "down", node) > 0 || world.countBy("node-reboot", "down", node) > 0;
 const isBooting = (world: World, node: string): boolean => world.countBy("power", "booting", node) > 0;
+
+/** Why the quorum cannot spare this node, by what the rows show; null when it can, or the node is no member. */
+export function quorumShortfall(world: World, node: string, absence: Absence): string | null {
+  if (world.get(members, node) === undefined) return null;
+  const voters = joinedMembers(world).filter(mayVote);
+  const disruption = disruptionBeside(world, node);
+  const isAway = (name: string): boolean => name === disruption?.node || isFencedOff(world, name) || isGoingDown(world, name);
+  const left = voters.filter(
+    ({ name, duty, contact }) => name !== node && duty !== "joining" && contact === "reachable" && !isAway(name),
+  );
+  if (left.length >= votersNeeded(voters.length - 1, absence)) return null;
+  const cause = disruption?.node ? `; ${describeDisruption(disruption)}` : "";
+  return `without it ${left.length} of ${voters.length} members are left, which is no quorum${cause}`;
+}
 
 const sum = (counts: ReadonlyMap<string, number>): number => [...counts.values()].reduce((a, b) => a + b, 0);
 
@@ -37,18 +53,8 @@ export class Guards {
   }
 
   #quorum(node: string): Held {
-    if (this.#world.get(members, node) === undefined) return null;
-    const voters = joinedMembers(this.#world).filter(mayVote);
-    const left = voters.filter(
-      ({ name, duty, contact }) =>
-        name !== node &&
-        duty !== "joining" &&
-        contact === "reachable" &&
-        !isFencedOff(this.#world, name) &&
-        !isGoingDown(this.#world, name),
-    );
-    if (2 * left.length > voters.length) return null;
-    return { hold: "quorum", evidence: `without it ${left.length} of ${voters.length} members are left, which is no quorum` };
+    const evidence = quorumShortfall(this.#world, node, "stop");
+    return evidence === null ? null : { hold: "quorum", evidence };
   }
 
   #needsOperator(node: string): Held {

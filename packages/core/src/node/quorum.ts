@@ -1,4 +1,6 @@
 /** Whether the cluster could go on deciding without a node. Missing evidence counts against it. */
+import { votersNeeded } from "../disruption/spare.ts";
+import { disruptionOf } from "../disruption/state.ts";
 import type { World } from "../kernel/world.ts";
 import { joinedMembers, type NodeRow } from "./state.ts";
 
@@ -18,8 +20,11 @@ export interface QuorumWithout {
  */
 export function quorumWithout(world: World, name: string): QuorumWithout {
   const others = joinedMembers(world).filter((row) => row.name !== name && mayVote(row));
-  const available = others.filter((row) => row.duty === "on-duty" && row.contact === "reachable").map((row) => row.name);
-  const needed = Math.floor(others.length / 2) + 1;
+  const leaving = disruptionOf(world)?.node;
+  const available = others
+    .filter((row) => row.duty === "on-duty" && row.contact === "reachable" && row.name !== leaving)
+    .map((row) => row.name);
+  const needed = votersNeeded(others.length, "remove");
   return { others: others.length, needed, available: available.toSorted(), holds: available.length >= needed };
 }
 

@@ -1,5 +1,6 @@
 /** When a node may be switched. The guards are checked at the request, and again before each order. */
 import { isInherited } from "../cluster/state.ts";
+import { budgetRefusal, disruptionBeside, takeBudget } from "../disruption/state.ts";
 import { Evidence } from "../fence/events.ts";
 import { Guards, isGoingDown } from "../fence/guards.ts";
 import { incarnationOf } from "../fence/review.ts";
@@ -7,7 +8,7 @@ import { fences } from "../fence/state.ts";
 import { noSuchNode } from "../fencing/decide.ts";
 import { isSwitchable, nodeOfMachine } from "../fencing/state.ts";
 import { isSameJson } from "../kernel/canonical-json.ts";
-import { reject, type Command, type Decide, type Decision, type Rejection } from "../kernel/command.ts";
+import { reject, type Command, type Decide, type DecideContext, type Decision, type Rejection } from "../kernel/command.ts";
 import { truncated } from "../kernel/fields.ts";
 import type { World } from "../kernel/world.ts";
 import { joinedMembers, members } from "../node/state.ts";
@@ -30,8 +31,10 @@ import { isPending, powers, switchesOf, type PowerRow } from "./state.ts";
 const validMinutes = 10;
 
 export const powerRules = [
-  RequestPower.decidedBy((world, { id, action }) => request(world, id, action)),
-  RequestBoot.decidedBy((world, { id, boot }) => request(world, id, boot.from === "eject" ? "on" : "reset", boot)),
+  RequestPower.decidedBy((world, { id, action }, context) => request(world, context, id, action)),
+  RequestBoot.decidedBy((world, { id, boot }, context) =>
+    request(world, context, id, boot.from === "eject" ? "on" : "reset", boot),
+  ),
   OrderPower.decidedBy(
     ofRequest((world, row, { id, level, evidence }, at) => {
       const obstacle = obstacleOf(world, id, row, at);
@@ -54,16 +57,22 @@ export const powerRules = [
   }),
 ];
 
-function request(world: World, id: string, action: Action, boot?: BootOrder): Decision {
+function request(world: World, { actor, at }: DecideContext, id: string, action: Action, boot?: BootOrder): Decision {
   const row = world.get(powers, id)?.row;
   if (row === undefined || !isPending(row)) {
     const requested = PowerRequested.of(id, { action, incarnation: incarnationOf(world, id) });
-    return refusalOf(world, id, action) ?? { events: [requested, ...(boot ? [PowerBootChosen.of(id, { boot })] : [])] };
+    const until = at + validMinutes * 60_000;
+    const taken = disrupts(world, id, action) ? takeBudget(world, { purpose: "power", node: id, by: actor.name, until }) : [];
+    return refusalOf(world, id, action) ?? { events: [requested, ...(boot ? [PowerBootChosen.of(id, { boot })] : []), ...taken] };
   }
   if (row.action === action && isSameJson(row.boot, boot)) return { events: [] };
   const hint = `try again when it has ended; see: aether node power ${id} status`;
   return reject("conflict", `power ${row.action} of node ${id} is under way`, hint);
 }
+
+/** A member that is down already costs no budget. */
+const disrupts = (world: World, node: string, action: Action): boolean =>
+  action !== "on" && world.get(members, node)?.row.contact === "reachable";
 
 function obstacleOf(world: World, node: string, row: PowerRow, now: number): string | undefined {
   if (row.action === "reset" && row.state === "ordered")
@@ -86,6 +95,8 @@ export function refusalOf(world: World, node: string, action: Action): Rejection
   if (action !== "off" && world.get(fences, node)?.row.state === "acting")
     return refusal("it is being fenced", `wait for the proof; see: aether fence show ${node}`);
   if (action === "on") return null;
+  const disruption = disrupts(world, node, action) ? disruptionBeside(world, node) : undefined;
+  if (disruption !== undefined) return { ...budgetRefusal(disruption), reason: "conflict" };
   const other = joinedMembers(world).find(
     ({ name, contact }) => name !== node && contact === "reachable" && isGoingDown(world, name),
   );

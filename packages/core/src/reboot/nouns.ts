@@ -1,5 +1,6 @@
 /** The nouns `reboot` and `node-reboot` (docs/internals/reboots.md). */
 import { agents } from "../agent/state.ts";
+import { disruptions } from "../disruption/state.ts";
 import type { Controller } from "../kernel/controller.ts";
 import { defineNoun } from "../kernel/noun.ts";
 import { members } from "../node/state.ts";
@@ -16,7 +17,7 @@ import { nodeRebootView } from "./view.ts";
 
 const controller: Controller = {
   name: "reboots",
-  watches: [reboots.name, nodeReboots.name, agents.name, members.name, placements.name, workloads.name],
+  watches: [reboots.name, nodeReboots.name, agents.name, members.name, placements.name, workloads.name, disruptions.name],
   reconcile: (world, { due }, now) =>
     [
       ...world.by(reboots, "is", "open").filter((one) => stepsOf(world, one, now).length > 0),

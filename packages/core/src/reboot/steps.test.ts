@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { agentController } from "../agent/controller.ts";
 import { AgentEvacuated } from "../agent/events.ts";
 import { agents, type AgentRow } from "../agent/state.ts";
+import { disruptionController } from "../disruption-rules/decide.ts";
 import type { Command } from "../kernel/command.ts";
 import { PlacementForgotten, PlacementReported } from "../placement/events.ts";
 import type { PlacementReport } from "../placement/report.ts";
@@ -76,7 +77,7 @@ class Fleet {
     const { bench } = this;
     bench.now += ms;
     const wakeup = { changed: new Set<string>(), due: bench.world.due(bench.now), sweep: false };
-    for (const controller of [reboot.controller, agentController])
+    for (const controller of [reboot.controller, agentController, disruptionController])
       for (const command of controller?.reconcile(bench.world, wakeup, bench.now) ?? []) this.#must(command, n1);
     for (const name of this.boots.keys()) this.#act(name);
     this.mostOffDuty = Math.max(this.mostOffDuty, this.nodes.filter((node) => !node.includes("on-duty")).length);

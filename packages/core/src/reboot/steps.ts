@@ -3,6 +3,7 @@ import { AgentDrainCancelled, AgentDrainStarted } from "../agent/events.ts";
 import { agents, standingOf, type AgentRow } from "../agent/state.ts";
 import { isDrained } from "../agent/transitions.ts";
 import { isInherited, theCluster } from "../cluster/state.ts";
+import { describeDisruption, disruptionOf, takeBudget } from "../disruption/state.ts";
 import { Guards } from "../fence/guards.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import { truncated } from "../kernel/fields.ts";
@@ -83,7 +84,7 @@ function nextParts(world: World, queued: readonly Part[], room: number): readonl
   const names = new Set(allMembers(world).map(({ name }) => name));
   const plain = queued.filter(({ id }) => !names.has(id)).slice(0, room);
   if (plain.length > 0) return plain;
-  if ([...names].some((name) => isUnderWay(world.get(nodeReboots, name)?.row))) return [];
+  if (disruptionOf(world) !== undefined || [...names].some((name) => isUnderWay(world.get(nodeReboots, name)?.row))) return [];
   const leader = theCluster(world)?.row.leader?.node;
   return queued.toSorted((a, b) => Number(a.id === leader) - Number(b.id === leader)).slice(0, 1);
 }
@@ -139,10 +140,13 @@ function stepOfNode(world: World, part: Part, reboot: RebootRow, now: number): E
     if (agent.contact === "lost") return fail(world, part, "its agent was lost during the drain");
     if (duty !== "decommissioned" || agent.duty !== "decommissioned" || agent.contact !== "reachable")
       return isLate ? fail(world, part, `it was not drained within ${seconds(reboot.drainMs)}`) : [];
+    const disruption = member === undefined ? undefined : disruptionOf(world);
+    if (disruption !== undefined) return isLate ? fail(world, part, describeDisruption(disruption)) : [];
     const obstacle = obstacleOf(world, id, agent);
-    return obstacle === null
-      ? [events.NodeRebootOrdered.of(id, { boot, until: now + reboot.bootMs })]
-      : fail(world, part, obstacle);
+    if (obstacle !== null) return fail(world, part, obstacle);
+    const until = now + reboot.bootMs + Math.max(reboot.healthyMs, memberHealthyMs);
+    const taken = member === undefined ? [] : takeBudget(world, { purpose: "reboot", node: id, by: reboot.requested.by, until });
+    return [events.NodeRebootOrdered.of(id, { boot, until: now + reboot.bootMs }), ...taken];
   }
   const speaks = agent.contact === "reachable" && (member ?? agent).contact === "reachable";
   if (row.state === "rebooting") {

@@ -1,5 +1,6 @@
 /** The rules of a rotation: it advances on receipts alone. */
 import { theCluster } from "../cluster/state.ts";
+import { takeBudget } from "../disruption/state.ts";
 import { reject, type DecideContext, type Decision } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
 import { actorRefusal, loginActorRefusal } from "../operator/decide.ts";
@@ -7,13 +8,15 @@ import { OperatorRevoked } from "../operator/events.ts";
 import { operatorOf } from "../operator/view.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import { holdersOf, isHeld } from "./holders.ts";
+import { awaitsBudget, holdersOf, isHeld } from "./holders.ts";
 import { hasReceipt, isBeyondReach, lastRotation, overlapUntil, runningRotation } from "./state.ts";
 import { rotationTransitions } from "./transitions.ts";
 
 const nothing: Decision = { events: [] };
 /** In one entry. */
 const revokedMax = 1_000;
+/** Members close their connections 2 s into that phase. One that holds it up for longer may need a restart. */
+const retiringMs = 60_000;
 const statusHint = "see: aether cluster rotate-secret --status";
 const noneRuns = reject("conflict", "no rotation of the cluster secret is running", statusHint);
 
@@ -43,6 +46,7 @@ function decideAdvance(world: World, command: typeof commands.AdvanceRotation.Ty
   const phase = rotationTransitions[command.from].advance;
   if (row?.number !== command.number || row.phase !== command.from || phase === undefined || isHeld(world, row, at))
     return nothing;
+  if (awaitsBudget(world, row)) return nothing;
   const holders = [...holdersOf(world, row, at)];
   // Bootstrap's certificates, of issue 0, come back with the new secret; a revocation would refuse them for good.
   const revoked = holders
@@ -50,8 +54,12 @@ function decideAdvance(world: World, command: typeof commands.AdvanceRotation.Ty
     .map(({ name }) => OperatorRevoked.of(name, { reason: `left behind by rotation ${row.number} of the cluster secret` }));
   if (revoked.length > revokedMax) return { events: revoked.slice(0, revokedMax) };
   const ids = holders.map(({ kind, name }) => `${kind}:${name}`);
+  const taken =
+    phase === "retiring" ? takeBudget(world, { purpose: "rotation", node: null, by: row.by, until: at + retiringMs }) : [];
   const leftBehind = { count: ids.length, ids: ids.slice(0, events.namedMax) };
-  return { events: [events.RotationAdvanced.of(command.id, { phase, ...(ids.length > 0 && { leftBehind }) }), ...revoked] };
+  return {
+    events: [events.RotationAdvanced.of(command.id, { phase, ...(ids.length > 0 && { leftBehind }) }), ...revoked, ...taken],
+  };
 }
 
 function decideAbort(world: World, { id }: typeof commands.AbortRotation.Type): Decision {

@@ -1,5 +1,6 @@
 /** Who holds a rotation up in its present phase. */
 import { agents } from "../agent/state.ts";
+import { disruptionOf } from "../disruption/state.ts";
 import type { World } from "../kernel/world.ts";
 import { allMembers, hasJoined } from "../node/state.ts";
 import { allOperators } from "../operator/view.ts";
@@ -58,3 +59,7 @@ export function isHeld(world: World, row: RotationRow, now: number): boolean {
   for (const { required } of holdersOf(world, row, now)) if (required || !row.overlapEnded) return true;
   return false;
 }
+
+/** The phase after `switching` closes the connections between members, so it needs the budget for disruptions. */
+export const awaitsBudget = (world: World, { phase }: RotationRow): boolean =>
+  phase === "switching" && disruptionOf(world) !== undefined;

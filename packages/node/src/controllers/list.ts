@@ -11,6 +11,7 @@ import { powerController } from "../fencing/power-controller.ts";
 import type { OpenSwitch } from "../fencing/power-switch.ts";
 import { instanceController, type CloudPort } from "../fleet/controller.ts";
 import type { Gateway } from "../gateway/gateway.ts";
+import { returnController } from "../release/own-disruption.ts";
 import { replicationController, type ReplicationPorts } from "../replication/controller.ts";
 import { fromPure, type NodeController } from "../runner/controller.ts";
 import { Runner, type RunnerParts } from "../runner/runner.ts";
@@ -64,6 +65,7 @@ export function startControllers(ports: ControllerPorts): Runner {
     instanceController(p),
     ...backupControllers(p.backups),
     refusalController(p),
+    returnController(p),
     p.liveness,
     ...(p.artifacts ?? []),
     ...(p.secrets === undefined

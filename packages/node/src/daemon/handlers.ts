@@ -28,6 +28,8 @@ import type { Services } from "./services.ts";
 import { watchingHandlers } from "./watching.ts";
 
 const peerStatusMs = 2_000;
+/** Commands of earlier releases wait 2 s for the answer to a restart. */
+const restartStatusMs = 1_000;
 
 export const daemonHandlers = (): Handler<Aetherd>[] => [
   ...provide(statusHandlers, statusParts),
@@ -68,15 +70,16 @@ const memberParts = (d: Aetherd): MemberParts => ({
   settings: d.settings,
   bootstrap: (request) => d.bootstrap(request),
   applied: () => (d.phase.p === "running" ? d.phase.services.member.store.applied : 0),
+  running: d.phase.p === "running" ? upgradeParts(d.phase.services, d, restartStatusMs) : undefined,
   end: (code, why) => d.end(code, why),
 });
 
-const upgradeParts = ({ operations }: Services, d: Aetherd): UpgradeParts => ({
+const upgradeParts = ({ operations }: Services, d: Aetherd, askMs = peerStatusMs): UpgradeParts => ({
   ...operations,
   releases: d.releases,
   restart: (why) => restartAfterAnswer(d, why),
   statuses: async () => [
     ownStatus(d),
-    ...(await gatherStatuses(d.http, operations.cluster.id, d.book.others(operations.store.world, []), peerStatusMs)),
+    ...(await gatherStatuses(d.http, operations.cluster.id, d.book.others(operations.store.world, []), askMs)),
   ],
 });

@@ -146,7 +146,7 @@ describe("a request to switch a node", () => {
     const [two, three, off] = [readyCluster(2), readyCluster(3), { type: "RequestPower", action: "off" }];
     expect(two.outcome({ ...off, id: "n1" })).toBe("conflict");
     expect(two.outcome({ ...off, id: "n1", action: "on" })).toEqual(["PowerRequested"]);
-    expect(["n1", "n2"].map((id) => three.outcome({ ...off, id }))).toEqual([["PowerRequested"], "conflict"]);
+    expect(["n1", "n2"].map((id) => three.outcome({ ...off, id }))).toEqual([["PowerRequested", "DisruptionBegun"], "conflict"]);
   });
 });
 

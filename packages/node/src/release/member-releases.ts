@@ -8,7 +8,7 @@ import type { PeerStatus } from "../member/peer-status.ts";
 import { sha256Of } from "./archive.ts";
 import { nothingSelected, ReleaseFolder, type Selection, type Trial } from "./folder.ts";
 import { ownProgram } from "./program.ts";
-import { whyNeeded } from "./spare.ts";
+import { spareRefusal } from "./spare.ts";
 import { preserve, stageBundle } from "./staging.ts";
 import { isOnTrial } from "./trial-process.ts";
 import { lackOfRoom, receivePart, uploadFile, type Part } from "./upload.ts";
@@ -140,8 +140,5 @@ export function judgeActivation(release: Release, [own, ...others]: readonly [Pe
   const busy = others.find(({ upgrading }) => upgrading === true);
   if (busy !== undefined)
     return reject("not_ready", `${busy.node} is being upgraded`, "one member at a time: try again in a moment");
-  const why = whyNeeded(own, others);
-  return why === null
-    ? null
-    : reject("quorum_at_risk", `${own.node} cannot be spared: ${why}`, "aether cluster status shows who is missing");
+  return spareRefusal([own, ...others]);
 }

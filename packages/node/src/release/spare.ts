@@ -1,17 +1,25 @@
 /** May a member restart now? Judged by the member itself, from the peer status that it has just gathered. */
+import { votersNeeded } from "@aether/core/disruption/spare";
+import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { PeerStatus } from "../member/peer-status.ts";
 
 type Status = Pick<PeerStatus, "member" | "voters" | "applied" | "leader">;
 
 /**
  * Why the quorum cannot spare `own`; null when it can. `own` must be older than `others`, or nobody is ever caught up under load.
- * One or two voters cannot do without one: then all others are enough.
  */
 export function whyNeeded(own: Status, others: readonly Status[]): string | null {
-  const needed = Math.min(Math.floor(own.voters.length / 2) + 1, own.voters.length - 1);
+  const needed = votersNeeded(own.voters.length - 1, "restart");
   const sound = others.filter(({ leader, applied }) => leader !== null && own.applied - applied <= entriesBehindMax);
   const voting = own.voters.filter((id) => id !== own.member && sound.some(({ member }) => member === id)).length;
   return voting >= needed ? null : `${voting} other voters answer and have caught up, ${needed} are needed`;
+}
+
+export function spareRefusal([own, ...others]: readonly [PeerStatus, ...PeerStatus[]]): Rejection | null {
+  const why = whyNeeded(own, others);
+  return why === null
+    ? null
+    : reject("quorum_at_risk", `${own.node} cannot be spared: ${why}`, "aether cluster status shows who is missing");
 }
 
 /** Under a stream of writes nobody is ever at the newest entry. */

@@ -2,6 +2,10 @@
 import { memberRoutes } from "@aether/core/api/member-routes";
 import { clusterRoutes, type BootstrapRequest } from "@aether/core/cluster-rules/routes";
 import { reject, type Rejection } from "@aether/core/kernel/command";
+import type { OperationDeps } from "../gateway/operations.ts";
+import type { PeerStatus } from "../member/peer-status.ts";
+import { beginOwnDisruption, restartMs } from "../release/own-disruption.ts";
+import { spareRefusal } from "../release/spare.ts";
 import type { MemberConfiguration } from "../configuration/member-configuration.ts";
 import { exitCodes, type ExitCode } from "../process/exit-codes.ts";
 import { startedAt } from "../process/usage.ts";
@@ -12,6 +16,8 @@ export interface MemberParts {
   readonly bootstrap: (request: typeof BootstrapRequest.Type) => Promise<{ member: number; created: boolean } | Rejection>;
   /** 0 while no member runs. */
   readonly applied: () => number;
+  /** Undefined while no member runs. `statuses`: its own, then those of the others that answer. */
+  readonly running?: (OperationDeps & { readonly statuses: () => Promise<readonly [PeerStatus, ...PeerStatus[]]> }) | undefined;
   readonly end: (code: ExitCode, why: string) => Promise<void>;
 }
 
@@ -20,7 +26,14 @@ const endAfterMs = 50;
 
 export const memberHandlers: readonly Handler<MemberParts>[] = [
   handle(memberRoutes.routes.backupToken, (d, { payload }) => keepToken(d, payload.token)),
-  handle(memberRoutes.routes.restart, (d) => restartAfterAnswer(d, "an operator asked for a restart")),
+  handle(memberRoutes.routes.restart, async (d, { caller }) => {
+    // A daemon that takes no part yet is in no quorum.
+    // The rows learn of a death only after seconds, so the peers are asked too.
+    const begun =
+      d.running &&
+      (spareRefusal(await d.running.statuses()) ?? (await beginOwnDisruption(d.running, caller, "restart", restartMs)));
+    return typeof begun === "object" ? begun : restartAfterAnswer(d, "an operator asked for a restart");
+  }),
   handle(clusterRoutes.routes.bootstrap, async (d, { payload }) => {
     const done = await d.bootstrap(payload);
     return "rejected" in done ? done : { ...done, index: d.applied() };

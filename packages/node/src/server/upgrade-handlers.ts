@@ -9,6 +9,7 @@ import { settledLevel } from "../member/levels.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import { readPoint, type OperationDeps } from "../gateway/operations.ts";
 import type { MemberReleases } from "../release/member-releases.ts";
+import { beginOwnDisruption, endOwnDisruption, restartMs } from "../release/own-disruption.ts";
 import { receiveBundle, sendBundle } from "./bundle-routes.ts";
 import { handle, handleRaw, type Handler } from "./handler.ts";
 
@@ -25,8 +26,11 @@ export const upgradeHandlers: readonly Handler<UpgradeParts>[] = [
     upgradeRoutes.routes.stage,
     async (d, { payload: { id, sha256 } }) => (await notWanted(d, id)) ?? d.releases.stage(id, sha256),
   ),
-  handle(upgradeRoutes.routes.trial, async (d, { payload: trial }) => {
-    const refusal = (await notWanted(d, trial.id)) ?? (await d.releases.activate(trial, d.statuses));
+  handle(upgradeRoutes.routes.trial, async (d, { payload: trial, caller }) => {
+    const begun = (await notWanted(d, trial.id)) ?? (await beginOwnDisruption(d, caller, "upgrade", trial.withinMs + restartMs));
+    if (typeof begun !== "number") return begun;
+    const refusal = await d.releases.activate(trial, d.statuses);
+    if (refusal !== null) await endOwnDisruption(d, begun);
     return refusal ?? d.restart(`an operator asked for release ${trial.id}`);
   }),
   handle(upgradeRoutes.routes.finalize, finalize),
