@@ -14,6 +14,7 @@ import { counted } from "../shell/counted.ts";
 import { exit, usage } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";
 import { printResult } from "../shell/result.ts";
+import { flagMs } from "../shell/span.ts";
 
 interface Created {
   readonly answer: { readonly id: string; readonly expires: number };
@@ -58,12 +59,9 @@ const joinAddresses = (members: readonly NodeAnswer[], views: readonly MemberVie
     .toSorted((a, b) => rank(a, views) - rank(b, views))
     .flatMap(({ address, left }) => (address === null || left ? [] : [agentAddressOf(address)]));
 
-const unitsMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-
 /** Flags of the kind "duration" end at a day. */
 export function ttlOf(text: string): number {
-  const [, number, unit = "s"] = /^(\d+(?:\.\d+)?)([smhd])?$/.exec(text) ?? [];
-  const ms = Math.round(Number(number) * unitsMs[unit as keyof typeof unitsMs]);
-  if (ms >= unitsMs.s && ms <= 366 * unitsMs.d) return ms;
+  const ms = flagMs(text);
+  if (ms >= 1_000 && ms <= 366 * 86_400_000) return ms;
   throw usage(`--ttl ${JSON.stringify(text)}: a duration from 1s to 366d is expected`, "for example --ttl 30m, or --ttl 7d");
 }

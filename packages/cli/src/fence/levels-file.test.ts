@@ -87,3 +87,8 @@ it("refuses a secret that no member would send", async () => {
   const text = '[[levels]]\ntype = "ipmi"\nhost = "bmc"\nuser = "root"\npassword = "${secrets:cluster/secret}"';
   expect(await faultsIn(text)).toContain("a secret under bmc/, pdu/ or chassis/");
 });
+
+it("takes a number in quotes", async () => {
+  const text = '[[levels]]\ntype = "ipmi"\nhost = "bmc.example.org"\nport = "6230"\nuser = "1"\npassword = "${secrets:bmc/a}"';
+  expect(await read(text)).toMatchObject([{ port: 6_230, user: "1" }]);
+});

@@ -6,6 +6,7 @@ import { decodeToml, parseTomlText } from "@aether/core/config/toml-text";
 import { httpsAccess, Level, levelsMax, LevelType } from "@aether/core/fencing/levels";
 import { faultsOf } from "@aether/core/kernel/define";
 import { nearest } from "@aether/core/kernel/nearest";
+import { unquoted } from "@aether/core/text/parse-amount";
 import { counted } from "../shell/counted.ts";
 import { usage } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
@@ -91,7 +92,7 @@ class Reader {
   #value(key: string, written: unknown, schema: Fields[string], path: Path): unknown {
     if (key === "outlets")
       return this.#list(written, path, 1, outletsMax).map((outlet, at) => this.#table(outlet, httpsAccess, [...path, at]));
-    let value = written;
+    let value = [written, unquoted(written)].find((each) => Schema.is(schema)(each)) ?? written;
     if (key === "ca" && typeof written === "string") value = this.#certificates(written, path);
     if (key === "fingerprint" && typeof written === "string") value = plainFingerprint(written);
     const result = Schema.decodeUnknownResult(schema)(value);

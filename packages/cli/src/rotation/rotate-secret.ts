@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { RotationShown } from "@aether/core/rotation/routes";
 import { isRunning, overlapMsDefault, overlapMsMax } from "@aether/core/rotation/transitions";
+import { parseDurationMs } from "@aether/core/text/parse-duration";
 import type { Connection } from "../context/connection.ts";
 import { isOutage } from "../context/https-api.ts";
 import { withFeature } from "../context/with-feature.ts";
@@ -141,13 +142,9 @@ async function show({ call, shell, connection }: Rotating, rotation: RotationSho
   return exit.done;
 }
 
-const unitsMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-
 /** Flags of the kind "duration" end at a day. */
 function overlapOf(text: string): number {
-  if (text === "0") return 0;
-  const [, number, unit] = /^(\d+(?:\.\d+)?)([smhd])$/.exec(text.toLowerCase()) ?? [];
-  const ms = Math.round(Number(number) * unitsMs[unit as keyof typeof unitsMs]);
+  const ms = parseDurationMs(text.toLowerCase());
   if (ms >= 0 && ms <= overlapMsMax) return ms;
   throw usage(
     `--overlap ${JSON.stringify(text)}: 0, or up to 30d with a unit (s, m, h, d), is expected`,

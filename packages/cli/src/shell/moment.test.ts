@@ -28,7 +28,7 @@ describe("a moment on the command line", () => {
     "",
     "yesterday",
     "10",
-    "10 m",
+    "10 x",
     "2026-02-30",
     "2026-13-01",
     "2026-11-21 25:00",

@@ -1,4 +1,5 @@
 /** What an operator writes for a moment: `--at`. */
+import { parseDurationMs } from "@aether/core/text/parse-duration";
 
 const daysMax = 3_650;
 
@@ -25,11 +26,8 @@ export function parseMoment(text: string, nowMs: number, ofSecond: "start" | "en
 }
 
 function parseAgo(text: string): number | null {
-  if (!/^\d{1,6}[dhms](\s*\d{1,6}[dhms])*$/.test(text)) return null;
-  const units = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 };
-  const parts = [...text.matchAll(/(\d+)([dhms])/g)];
-  const ms = parts.reduce((sum, [, count, unit]) => sum + Number(count) * units[unit as keyof typeof units], 0);
-  return ms <= daysMax * units.d ? ms : null;
+  const ms = text === "0" ? Number.NaN : parseDurationMs(text);
+  return ms <= daysMax * 86_400_000 ? ms : null;
 }
 
 /** "2026-11-21 12:01:07", UTC, as the events are shown. */

@@ -114,13 +114,13 @@ describe("a command line", () => {
 
 describe("durations", () => {
   it("are read in their units, seconds without one", () => {
-    expect(["500ms", "30s", "30", "1.5s", "5m", "1h"].map(parseDuration)).toEqual([
-      500, 30_000, 30_000, 1_500, 300_000, 3_600_000,
+    expect(["500ms", "30s", "30", "1.5s", "5m", "1h", "1h30m", "1d"].map(parseDuration)).toEqual([
+      500, 30_000, 30_000, 1_500, 300_000, 3_600_000, 5_400_000, 86_400_000,
     ]);
   });
 
   it("are refused when they are none, negative or longer than a day", () => {
-    expect(["", "s", "-1s", "1d", "25h", "1e3"].map(parseDuration)).toEqual([null, null, null, null, null, null]);
+    expect(["", "s", "-1s", "2d", "25h", "1e3"].map(parseDuration)).toEqual([null, null, null, null, null, null]);
   });
 });
 

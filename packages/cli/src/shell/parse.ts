@@ -1,6 +1,7 @@
 /** From words to an invocation. Flags may stand anywhere after the command's own words; `--` ends them. */
 import { globalFlags, type CommandSpec, type Flag, type Group, type Invocation, type OutputFormat } from "./command.ts";
 import { usage } from "./failure.ts";
+import { flagMs } from "./span.ts";
 import { suggest } from "./suggest.ts";
 import { homePath } from "./text-file.ts";
 
@@ -208,7 +209,7 @@ function readValue(flag: Flag, given: string): string | number {
   }
   if (flag.kind === "duration") {
     const ms = parseDuration(given);
-    if (ms === null) throw expected("a duration such as 500ms, 30s, 5m or 1h");
+    if (ms === null) throw expected(flagMs(given) > 0 ? "a duration of at most 24h" : "a duration such as 500ms, 30s, 5m or 1h");
     return ms;
   }
   if (Array.isArray(flag.completion) && !flag.completion.includes(given)) throw expected(`one of ${flag.completion.join(", ")}`);
@@ -221,12 +222,9 @@ function exampleOf(flag: Flag): string {
   return Array.isArray(flag.completion) ? String(flag.completion.at(-1)) : (flag.placeholder ?? "VALUE");
 }
 
-/** Milliseconds of "500ms", "30s", "5m", "1h" or "30" (seconds); null when it is none of these or longer than a day. */
+/** Milliseconds of "500ms", "1m30s", "1.5h" or "30" (seconds); null when it is none of these or longer than a day. */
 export function parseDuration(text: string): number | null {
-  const match = /^(\d{1,6}(?:\.\d{1,3})?)(ms|s|m|h)?$/.exec(text);
-  if (match === null) return null;
-  const unit = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 }[match[2] ?? "s"] ?? 1000;
-  const ms = Math.round(Number(match[1]) * unit);
+  const ms = flagMs(text);
   return ms <= 86_400_000 ? ms : null;
 }
 

@@ -1,14 +1,17 @@
+import { parseDurationMs } from "@aether/core/text/parse-duration";
 import { usage } from "./failure.ts";
 
-const unitsMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const dayMs = 86_400_000;
+
+/** In a flag, a number without a unit is seconds. NaN for what is no time. */
+export const flagMs = (text: string): number => parseDurationMs(/^\d+(?:\.\d+)?$/.test(text) ? `${text}s` : text);
 
 /** The milliseconds of a flag that may be days long; those of the kind "duration" end at one. */
 export function spanOf(flag: string, text: string, maxMs: number): number {
-  const [, number, unit = "s"] = /^(\d+(?:\.\d+)?)([smhd])$/.exec(text.trim().toLowerCase()) ?? [];
-  const ms = Math.round(Number(number) * unitsMs[unit as keyof typeof unitsMs]);
-  if (ms >= unitsMs.s && ms <= maxMs) return ms;
+  const ms = parseDurationMs(text.toLowerCase());
+  if (ms >= 1_000 && ms <= maxMs) return ms;
   throw usage(
-    `--${flag} ${JSON.stringify(text)}: a duration from 1s to ${maxMs / unitsMs.d}d is expected`,
+    `--${flag} ${JSON.stringify(text)}: a duration from 1s to ${maxMs / dayMs}d is expected`,
     `for example --${flag} 30m, or --${flag} 7d`,
   );
 }

@@ -200,6 +200,24 @@ deployment.strategy = "rolling"`;
   });
 });
 
+it("a key that slipped below a table is sent back to its service", () => {
+  expect(read(`${small}[services.environment]\ninstances = 3`).services[0]?.workload.warnings).toEqual([
+    expect.stringMatching(/^instances stands in environment.* just below \[\[services\]\]$/),
+  ]);
+  for (const header of ["[[services.routes]]", "[[services.ports]]", "[services.deployment]"])
+    expect(errorsOf(`${small}${header}\ninstances = 3`)).toEqual([expect.stringMatching(/^5: .* just below \[\[services\]\]$/)]);
+});
+
+it("numbers may be quoted, and times compound", () => {
+  const plain = read(`${small}[deployment]\nmax_error_rate = 0.02\nhold = "90s"`);
+  expect(read(`${small}[deployment]\nmax_error_rate = "0.02"\nhold = "1m30s"`)).toEqual(plain);
+});
+
+it("the example for users of Compose and Nomad is valid", () => {
+  const page = readFileSync(join(root, "docs/coming-from-compose-or-nomad.md"), "utf8");
+  expect(read(/```toml\n(.*?)```/s.exec(page)?.[1] ?? "").services).toHaveLength(2);
+});
+
 describe("docs/blueprint-toml.md", () => {
   const path = join(root, "docs/blueprint-toml.md");
 

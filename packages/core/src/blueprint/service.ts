@@ -7,6 +7,7 @@ import { defaultDrain } from "../routing/spec.ts";
 import { readWorkloadTree, type ParsedWorkload } from "../workload-file/parse.ts";
 import { isTable, type Reader, type Surroundings } from "../workload-file/reader.ts";
 import { sectionsByName, topKeys } from "../workload-file/schema.ts";
+import { slippedKeyWarnings } from "../workload-file/slipped-keys.ts";
 import { toSpec } from "../workload-file/to-spec.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
 import { readScaling, scalingOf, type ParsedScaling, type ScalingTable } from "./scaling.ts";
@@ -111,7 +112,10 @@ function divided(reader: Reader, table: Table, path: Path): { readonly own: Tabl
     const isOfWorkload = Object.hasOwn(topKeys, key) || sectionsByName.has(key);
     const near = isOfWorkload
       ? undefined
-      : nearest(key === "count" ? "instances" : key.toLowerCase(), [...Object.keys(serviceKeys), ...ownTables]);
+      : nearest(key === "count" || key === "scale" ? "instances" : key.toLowerCase(), [
+          ...Object.keys(serviceKeys),
+          ...ownTables,
+        ]);
     if (Object.hasOwn(serviceKeys, key)) own[key] = value;
     else if (Object.hasOwn(foreignKeys, key)) reader.fault([...path, key], `a service has no ${key}`, foreignKeys[key] ?? "");
     else if (near === undefined) ofWorkload[key] = value;
@@ -138,5 +142,6 @@ export function readWorkload(reader: Reader, table: Table, path: Path, around: S
       .replaceAll("workload file", "blueprint")
       .replaceAll(/\[(\w+)\]/g, (header, name: string) => (sectionsByName.has(name) ? `[${path[0]}.${name}]` : header));
   for (const { path: inner, message, hint } of faults) reader.fault([...path, ...inner], reworded(message), reworded(hint));
-  return workload;
+  const slipped = slippedKeyWarnings(workload.file, path[0] === "services" ? serviceKeys : {});
+  return { ...workload, warnings: [...new Set([...(workload.warnings ?? []), ...slipped])].map(reworded) };
 }

@@ -6,8 +6,8 @@ import { stepsMax } from "../release/rollout.ts";
 import { pathFault, withUpperEscapes } from "../routing/path.ts";
 import { anyHost, type Route } from "../routing/spec.ts";
 import { isTable, type Reader } from "../workload-file/reader.ts";
-import type { Decoded, Keys } from "../workload-file/schema.ts";
-import { deploymentKeys, routeKeys, stepKeys, type DeploymentTable } from "./schema.ts";
+import { topKeys, type Decoded, type Keys } from "../workload-file/schema.ts";
+import { deploymentKeys, routeKeys, serviceKeys, stepKeys, type DeploymentTable } from "./schema.ts";
 
 export type Table = Record<string, unknown>;
 
@@ -22,6 +22,10 @@ export function readTable<K extends Keys>(
   const known = [...Object.keys(keys), ...others];
   for (const name of Object.keys(table).filter((each) => !known.includes(each))) {
     const near = nearest(name.toLowerCase(), known);
+    if (path[0] === "services" && path.length > 2 && (Object.hasOwn(topKeys, name) || Object.hasOwn(serviceKeys, name))) {
+      reader.fault([...path, name], `${name} is not known here`, "move it to just below [[services]]");
+      continue;
+    }
     reader.fault(
       [...path, name],
       `${name} is not known here`,

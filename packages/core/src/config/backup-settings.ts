@@ -1,4 +1,5 @@
 /** When the cluster backs itself up and where to: one set of defaults and rules for cluster.toml and the daemon's file. */
+import { parseDurationMs } from "../text/parse-duration.ts";
 
 export interface BackupSettings {
   /** Whether it backs up by itself; asked for, it does in any case. */
@@ -33,13 +34,14 @@ export const backupDefaults: BackupSettings = {
 export const backupRanges = { intervalMs: [1_000, 2_592_000_000], debounceMs: [100, 3_600_000], keep: [1, 10_000_000] } as const;
 
 const units = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
+/** What {@link durationText} writes, and every release reads. */
 export const durationGrammar = /^([1-9]\d{0,8})(ms|s|m|h|d)$/;
 
 /** "90s" in milliseconds. Throws on what is no duration. */
 export function parseDuration(text: string): number {
-  const [, count, unit] = durationGrammar.exec(text) ?? [];
-  if (count === undefined || unit === undefined) throw new RangeError(`${text} is no duration`);
-  return Number(count) * units[unit as keyof typeof units];
+  const ms = parseDurationMs(text);
+  if (Number.isNaN(ms)) throw new RangeError(`${text} is no duration`);
+  return ms;
 }
 
 /** The shortest text that {@link parseDuration} makes `ms` of. */

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { between } from "../kernel/fields.ts";
 import { providers } from "../kernel/grammar.ts";
-import { durationGrammar, parseDuration } from "./backup-settings.ts";
+import { parseDurationMs } from "../text/parse-duration.ts";
 import { key, orDefault, word } from "./key-doc.ts";
 
 const agentPort = " Agents must reach `node_port` + 1000 on the members.";
@@ -43,7 +43,7 @@ const flag = (value: boolean) => orDefault(Schema.Boolean.annotate({ expected: "
 const named = /^[^\s\0]{1,256}$/;
 const healFits = (value: string): boolean => {
   if (value === "off") return true;
-  const ms = durationGrammar.test(value) ? parseDuration(value) : -1;
+  const ms = parseDurationMs(value);
   return ms >= healRange[0] && ms <= healRange[1];
 };
 

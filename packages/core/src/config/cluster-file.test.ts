@@ -121,7 +121,7 @@ describe("backups", () => {
   it("that are asked for in a way that cannot be are refused with place and hint", () => {
     const lines = [
       'enabled = "yes"',
-      'interval = "1 hour"',
+      'interval = "hourly"',
       'debounce = "50ms"',
       'remote = "https://me:pw@git.example/f.git"',
       "remote_token = 7",
@@ -129,7 +129,7 @@ describe("backups", () => {
     ];
     expect(faults(`${local}[backup]\n${lines.join("\n")}\n`)).toEqual([
       "6:1 backup.enabled: enabled is text",
-      '7:1 backup.interval: interval does not fit: "1 hour"',
+      '7:1 backup.interval: interval does not fit: "hourly"',
       '8:1 backup.debounce: debounce does not fit: "50ms"',
       "9:1 backup.remote: remote does not fit",
       "10:1 backup.remote_token: remote_token is a whole number",
@@ -311,4 +311,9 @@ describe("a secret", () => {
       { numRuns: 300 },
     );
   });
+});
+
+it("a cluster file takes compound times and quoted numbers", () => {
+  const { backup } = read(`${local}[backup]\ninterval = "1h30m"\nkeep = "500"\nenabled = "false"\n`);
+  expect(backup).toMatchObject({ intervalMs: 5_400_000, keep: 500, enabled: false });
 });

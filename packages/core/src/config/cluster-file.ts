@@ -8,6 +8,7 @@ import * as Schema from "effect/Schema";
 import * as SchemaIssue from "effect/SchemaIssue";
 import type { Provider } from "../kernel/grammar.ts";
 import { nearest } from "../kernel/nearest.ts";
+import { unquoted } from "../text/parse-amount.ts";
 import { durationText, type BackupSettings } from "./backup-settings.ts";
 import { cloudFaults, withEnvironment } from "./cloud-rules.ts";
 import { cloudNames, settingsOf, storedSections, type CloudSettings } from "./cloud-settings.ts";
@@ -121,6 +122,8 @@ class Reader {
 
   /** A copy of the tree with every reference replaced. */
   resolve(value: unknown, path: Path): unknown {
+    const type = docOf(path)?.type;
+    if ((type === "whole number" || type === "true or false") && ofType[type](unquoted(value))) return unquoted(value);
     if (typeof value === "string") return this.text(value, path);
     if (Array.isArray(value)) return value.map((item, at) => this.resolve(item, [...path, at]));
     if (!isTable(value)) return value;

@@ -5,15 +5,8 @@
 import * as Schema from "effect/Schema";
 import { between } from "../kernel/fields.ts";
 import { clusterName } from "../kernel/grammar.ts";
-import {
-  backupDefaults,
-  backupRanges,
-  durationGrammar,
-  durationText,
-  parseDuration,
-  remoteGrammar,
-  remoteUserGrammar,
-} from "./backup-settings.ts";
+import { parseDurationMs } from "../text/parse-duration.ts";
+import { backupDefaults, backupRanges, durationText, remoteGrammar, remoteUserGrammar } from "./backup-settings.ts";
 import { aws, azure, cloud, gcp, hetzner } from "./cloud-sections.ts";
 import { hosts } from "./hosts-section.ts";
 import { key, keyAnnotation, orDefault, section, sectionAnnotation, word, type KeyDoc } from "./key-doc.ts";
@@ -146,7 +139,7 @@ const durations = ([low, high]: readonly [number, number]): string =>
   `a duration from ${durationText(low)} to ${durationText(high)}, a number and its unit: ms, s, m, h or d`;
 const duration = (which: "intervalMs" | "debounceMs") => {
   const [low, high] = backupRanges[which];
-  const fits = (text: string): boolean => durationGrammar.test(text) && parseDuration(text) >= low && parseDuration(text) <= high;
+  const fits = (text: string): boolean => parseDurationMs(text) >= low && parseDurationMs(text) <= high;
   const rule = Schema.makeFilter((text: string) => fits(text) || `Expected ${durations([low, high])}`);
   return orDefault(Schema.String.check(rule), durationText(backupDefaults[which]));
 };

@@ -4,9 +4,10 @@
  */
 import * as Schema from "effect/Schema";
 import { Labels } from "../agent-token/profile.ts";
-import { durationGrammar, durationText, parseDuration } from "../config/backup-settings.ts";
+import { durationText } from "../config/backup-settings.ts";
 import { between, listOf, matching } from "../kernel/fields.ts";
-import { parseBytes } from "../text/parse-amount.ts";
+import { parseBytes, sizeRemedy } from "../text/parse-amount.ts";
+import { durationRemedy, parseDurationMs } from "../text/parse-duration.ts";
 
 /** `path` is of keys as they are written. */
 export interface Fault {
@@ -30,6 +31,8 @@ export interface Value<A = unknown> {
   readonly write?: (stored: never) => unknown;
   /** A better message than `rule` for what `read` gave. */
   readonly fault?: (read: unknown) => string | undefined;
+  /** A better hint than the example for what is written. */
+  readonly remedy?: (written: unknown) => string | undefined;
   /** For a table: its keys, by their stored names. */
   readonly keys?: Keys;
   /** For a table: other names of keys whose value is a table, and how each entry of that is rewritten. */
@@ -165,6 +168,7 @@ export const size = (leastMiB: number): Value<number> => ({
   rule: `a size with its unit, at least ${leastMiB}MiB`,
   json: { type: "string" },
   read: (written) => (typeof written === "string" ? Math.round(parseBytes(written)) : null),
+  remedy: sizeRemedy,
   write: (bytes: number) => {
     const power = units.findLastIndex((_, at) => bytes % 1_024 ** at === 0);
     return `${bytes / 1_024 ** power}${units[power]}`;
@@ -175,7 +179,7 @@ export const duration = (minMs: number): Value<number> => ({
   schema: between(minMs, 86_400_000),
   rule: `a time from ${minMs === 0 ? "0s" : durationText(minMs)} to 24h`,
   json: { type: "string" },
-  read: (written) =>
-    written === "0s" ? 0 : typeof written === "string" && durationGrammar.test(written) ? parseDuration(written) : null,
+  read: (written) => (typeof written === "string" ? parseDurationMs(written) : null),
+  remedy: durationRemedy,
   write: (ms: number) => (ms === 0 ? "0s" : durationText(ms)),
 });

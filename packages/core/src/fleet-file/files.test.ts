@@ -210,3 +210,8 @@ describe("the reference", () => {
     expect(blocks.flatMap(([, text = ""]) => faultsIn(text))).toEqual([]);
   });
 });
+
+it("a fleet file takes quoted numbers", () => {
+  expect(example).toContain("vlan = 100");
+  expect(fleetIn(example.replace("vlan = 100", 'vlan = "100"'))).toEqual(fleetIn(example));
+});

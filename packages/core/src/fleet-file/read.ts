@@ -4,6 +4,7 @@ import { KeyTooLarge, scanPositions, type Path, type Position, type Positions } 
 import { parseTomlText } from "../config/toml-text.ts";
 import { fileKeyOf, type Fault, type Key, type Value } from "../declared/keys.ts";
 import { nearest } from "../kernel/nearest.ts";
+import { unquoted } from "../text/parse-amount.ts";
 import { isTable } from "../workload-file/reader.ts";
 import { parseJsonText } from "./json-text.ts";
 import { allKinds, fleetFrom, kinds, objectText, type Fleet, type Kind } from "./kinds.ts";
@@ -119,7 +120,12 @@ class Reader {
   #parts(value: Value & Partial<Key>, written: unknown, path: Path): unknown {
     const name = path.findLast((part) => typeof part === "string");
     const wrong = (why = `${name} must be ${value.rule}`) =>
-      this.fault(path, why, value.example === undefined ? "write its keys in { }" : `for example: ${name} = ${value.example}`);
+      this.fault(
+        path,
+        why,
+        value.remedy?.(written) ??
+          (value.example === undefined ? "write its keys in { }" : `for example: ${name} = ${value.example}`),
+      );
     const { forms, item, keys } = value;
     if (item !== undefined) {
       const entries = isTable(written) ? [written] : written;
@@ -134,7 +140,9 @@ class Reader {
         ? wrong(`${name} needs a ${forms.by}: ${Object.keys(forms.tables).join(" or ")}`)
         : this.#table(form, written, path);
     }
-    const read = value.read === undefined ? written : value.read(written);
+    const readOf = value.read ?? ((same: unknown) => same);
+    const bare = Array.isArray(written) ? written.map(unquoted) : unquoted(written);
+    const read = [written, bare].map(readOf).find((each) => Schema.is(value.schema)(each)) ?? readOf(written);
     if (!(written instanceof Date) && Schema.is(value.schema)(read)) return isTable(read) ? { ...read } : read;
     const why = value.fault?.(read);
     return wrong(why && `${name}: ${why}`);

@@ -1,6 +1,7 @@
 /** The section `[backup]` of a workload file, and the policy that it stands for. */
 import { defaultBackupPolicy, HostKey, Location, Method, Region, SecretReference } from "../workload-spec/backup.ts";
 import type { BackupPolicy } from "../workload-spec/backup.ts";
+import { scheduleOf } from "../workload-spec/cron.ts";
 import { Name } from "../workload-spec/spec.ts";
 import * as is from "./values.ts";
 
@@ -29,8 +30,8 @@ const keys = {
     "none",
     "For SFTP: the server's public key.",
   ),
-  schedule: key(is.textOf(200), '"30 2 * * *"', "only by hand", "When backups are made, in cron's form."),
-  snapshot_schedule: key(is.textOf(200), '"@hourly"', "only by hand", "When snapshots are taken."),
+  schedule: key(is.schedule, '"30 2 * * *"', "only by hand", "When backups are made: see [schedules](#schedules)."),
+  snapshot_schedule: key(is.schedule, '"@hourly"', "only by hand", "When snapshots are taken."),
   time_zone: key(is.textOf(64), '"Europe/Berlin"', "UTC", "Of both schedules."),
   volumes: key(is.names(Name, 8), '["data"]', "all", "The volumes that the schedules are for."),
   before: key(is.command, '"pg_dumpall -f data/dump.sql"', "none", "Runs inside the instance first. It must exit with 0."),
@@ -60,18 +61,18 @@ export const backupSection = {
 
 type Written = { readonly [N in keyof typeof keys]?: (typeof keys)[N]["schema"]["Type"] };
 
-export function backupPolicyOf(written: Written, cronOf: (written: string) => string): BackupPolicy {
+export function backupPolicyOf(written: Written, cronOf = (cron: string) => cron): BackupPolicy {
   const { repository: location, password, region, volumes, before, after, method, time_zone: timeZone = "UTC" } = written;
   const { access_key: accessKey, secret_key: secretKey, ssh_key: sshKey, host_key: hostKey } = written;
   const { keep_last: last, keep_hourly: hourly, keep_daily: daily } = written;
   const { keep_weekly: weekly, keep_monthly: monthly, keep_yearly: yearly } = written;
-  const scheduleOf = (cron: string | undefined) => (cron === undefined ? undefined : { cron: cronOf(cron), timeZone });
+  const stored = (cron: string | undefined) => (cron === undefined ? undefined : scheduleOf(cronOf(cron), timeZone));
   const repository = { location: location ?? "", password, accessKey, secretKey, region, sshKey, hostKey };
   const policy = {
     // Keys without a location are a fault that the rules name.
     repository: Object.values(repository).some(Boolean) ? repository : undefined,
-    schedule: scheduleOf(written.schedule),
-    snapshotSchedule: scheduleOf(written.snapshot_schedule),
+    schedule: stored(written.schedule),
+    snapshotSchedule: stored(written.snapshot_schedule),
     volumes,
     before,
     after,

@@ -61,6 +61,28 @@ describe("a workload file", () => {
     });
   });
 
+  it("takes times and quoted values as other systems write them", () => {
+    const text =
+      'schedule = "CRON_TZ=Europe/Berlin 0 9 * * SAT-SUN"\nstop.grace = "1m30s"\nrestart.max_delay = "1.5h"\ndns = "false"';
+    expect(read(sleeper + text)).toMatchObject({
+      schedule: { cron: "0 9 * * 6,0", timeZone: "Europe/Berlin" },
+      template: { stop: { graceMs: 90_000 }, restart: { delayMaxMs: 5_400_000 }, dns: false },
+    });
+  });
+
+  it.each([
+    ['memory = "512m"', [/^memory = "512m" counts in 1000s, so it is 488.28 MiB/]],
+    ['schedule = "*/15 * * * * *"', [/first is seconds/]],
+    [
+      '[environment]\nA = "b"\nmemory = "2GiB"\nreplicas = 3',
+      [/^memory stands in environment, so it is a variable/, /^replicas/],
+    ],
+    ['[labels]\nname = "a"\nmemory = "2GiB"', [/^memory stands in labels/]],
+    ['memory = "512M"\nenvironment = { MEMORY = "1G", type = "x" }\nconstraints.labels.disk = "ssd"', []],
+  ])("warns of what %j probably does not mean", (text, expected) => {
+    expect(parse(sleeper + text)).toMatchObject({ ok: { warnings: expected.map((words) => expect.stringMatching(words)) } });
+  });
+
   it.each([
     ["./web", "file"],
     ["web.tar", "file"],
@@ -84,8 +106,8 @@ describe("a workload file", () => {
       errorsOf('comand = "x"\nmemory = 256\nschedule = "often"\n[[volumes]]\nname = "a"\npath = "../a"\nreplicas = 2'),
     ).toEqual([
       "1 comand: comand is not known; did you mean command?",
-      '2 memory: memory must be a size with its unit, at least 4MiB; for example: memory = "1GiB"',
-      expect.stringMatching(/^3 schedule: the schedule is no cron expression/),
+      '2 memory: memory must be a size with its unit, at least 4MiB; add its unit, in quotes: "256MiB"',
+      expect.stringMatching(/^3 schedule: the schedule has 1 field, and needs 5/),
       '4 volumes.0.size: size is missing; for example: size = "1GiB"',
       expect.stringMatching(/^6 volumes.0.path: a process cannot have the path/),
       "7 volumes.0.replicas: replicas is not known in [[volumes]]; move it to the top of the file, above the first [section]",
@@ -94,6 +116,22 @@ describe("a workload file", () => {
 
   it.each([
     ["env.A = 1", "did you mean environment"],
+    ["instances = 3", "did you mean replicas?"],
+    ['depends_on = ["db"]', "did you mean uses?"],
+    ['envFile = ".env"', "did you mean env_file?"],
+    ["readinessProbe.path = 1", "did you mean [readiness]?"],
+    ['health = { command = "true", retries = 3 }', "did you mean failures?"],
+    ['stop_grace_period = "1m"', "write grace in [stop]"],
+    ["stop.grace = 30", 'add its unit, in quotes: "30s"'],
+    ['stop.grace = "1,5s"', 'write a decimal point: "1.5s"'],
+    ['stop.grace = "1h30m"', "from 0s to 1h"],
+    ["environment.RATIO = 1.5", 'RATIO = "1.5"'],
+    ["environment.cpu = 0.5", "cpu stands in environment; move it to the top"],
+    ['environment.uses = ["db"]', "uses stands in environment; move it to the top"],
+    ['time_zone = "UTC"\nschedule = "CRON_TZ=Asia/Tokyo @daily"', "only one of the two"],
+    ['readiness.headers = { "Host:" = "a" }\n[[ports]]', "no name of a header"],
+    ['readiness.headers.A = "a\\r\\nB: b"\n[[ports]]', "printable ASCII"],
+    ['readiness.port = "web"\n[[ports]]', "write one of http"],
     ["ports = [80]\n[health]", "a list of tables"],
     ["[resources]\ncpu = 1", "move its keys to the top"],
     ["ports = [{}, {}]", "two ports"],

@@ -2,11 +2,13 @@
 import type { ConfigError } from "../config/cluster-file.ts";
 import { KeyTooLarge, scanPositions, type Path } from "../config/positions.ts";
 import { parseTomlText } from "../config/toml-text.ts";
+import { splitZone } from "../workload-spec/cron.ts";
 import { resolves } from "../workload-spec/references.ts";
 import { specFaults } from "../workload-spec/rules.ts";
 import { misspelling } from "./misspelt-reference.ts";
 import { Reader, type Surroundings } from "./reader.ts";
 import type { WorkloadFile } from "./schema.ts";
+import { slippedKeyWarnings } from "./slipped-keys.ts";
 import { kindOf, machineKeyIn, toSpec, type Pinned } from "./to-spec.ts";
 import { isName } from "./values.ts";
 
@@ -21,6 +23,8 @@ export interface ParsedWorkload {
   readonly name: string;
   readonly file: WorkloadFile;
   readonly sources: readonly Source[];
+  /** What is valid, and probably not meant. */
+  readonly warnings?: readonly string[];
 }
 type Parsed = { readonly ok: ParsedWorkload } | { readonly errors: readonly ConfigError[] };
 
@@ -53,7 +57,8 @@ export function parseWorkloadFile(text: string, around: Surroundings, defaultNam
 /** The same of a parsed table, which may be a part of a larger file. The workload counts only if there are no faults. */
 export function readWorkloadTree(tree: Record<string, unknown>, around: Surroundings, defaultName: string) {
   const { reader, file } = readWithReferences(tree, around);
-  const workload: ParsedWorkload = { name: file.name ?? defaultName, file, sources: sourcesOf(file, around) };
+  const warnings = [...reader.notes, ...slippedKeyWarnings(file)];
+  const workload: ParsedWorkload = { name: file.name ?? defaultName, file, sources: sourcesOf(file, around), warnings };
   checkFile(workload, around, reader);
   checkSpec(workload, reader);
   return { workload, faults: reader.faults };
@@ -94,6 +99,9 @@ function checkFile({ name, file, sources }: ParsedWorkload, around: Surroundings
     reader.fault(["replicas"], "a daemon has one instance on each matching node", "leave replicas out");
   if (file.time_zone !== undefined && lacks(file.schedule, "schedule"))
     reader.fault(["time_zone"], "there is no schedule", "for the program's own time zone, set TZ in [environment]");
+  const [zone] = splitZone(file.schedule ?? "");
+  if (zone !== undefined && file.time_zone !== undefined && zone !== file.time_zone)
+    reader.fault(["time_zone"], `the schedule names the time zone ${zone}`, "write only one of the two");
   if (kindOf(file) === "container" && lacks(file.kind, "kind") && /\.(?:qcow2|img|raw|ext4)$/i.test(file.image ?? ""))
     reader.fault(["image"], "this looks like a machine's disk", 'add kind = "vm"');
   for (const [at, { content, source }] of (file.files ?? []).entries()) {

@@ -3,7 +3,7 @@ import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
 import type { Path } from "../config/positions.ts";
 import type { ReferenceSources } from "../config/references.ts";
-import { nearest } from "../kernel/nearest.ts";
+import { unquoted } from "../text/parse-amount.ts";
 import type { SpecFault } from "../workload-spec/rules.ts";
 import { EnvFiles } from "./env-file.ts";
 import { interpolate } from "./interpolate.ts";
@@ -17,6 +17,8 @@ import {
   type Section,
   type WorkloadFile,
 } from "./schema.ts";
+import { moveUp } from "./slipped-keys.ts";
+import { adviceFor, meantKey } from "./synonyms.ts";
 
 /** The computer on which the file is read. Paths are as the file has them. */
 export interface Surroundings {
@@ -31,22 +33,13 @@ type Table = Record<string, unknown>;
 export const isTable = (value: unknown): value is Table =>
   typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Date);
 
-/** What other schedulers call our keys. */
-const synonyms = new Map(
-  Object.entries({
-    env: "environment",
-    cmd: "command",
-    args: "command",
-    count: "replicas",
-    cron: "schedule",
-    healthcheck: "health",
-    ram: "memory",
-  }),
-);
+const isTopKey = (name: string): boolean => Object.hasOwn(topKeys, name) || sectionsByName.has(name);
 
 export class Reader {
   /** With paths of the file. */
   readonly faults: SpecFault[] = [];
+  /** Of values that are valid, and may surprise. */
+  readonly notes: string[] = [];
   /** Keys that are wrong or misspelt. What follows from their absence is not worth telling. */
   readonly #broken = new Set<string>();
   /** What has the form of a reference to the instance. */
@@ -122,13 +115,24 @@ export class Reader {
     if (this.isBroken(path)) return undefined;
     const decode = Schema.decodeUnknownOption(key.schema);
     // TOML has a reference only in quotes, also where a number is meant.
-    const isNumber = typeof filled === "string" && /^\d{1,9}$/.test(filled);
-    const decoded = Option.orElse(decode(filled), () => (isNumber ? decode(Number(filled)) : Option.none()));
-    if (Option.isSome(decoded) && !(written instanceof Date)) return decoded.value;
+    const decoded = Option.orElse(decode(filled), () => decode(unquoted(filled)));
+    if (Option.isSome(decoded) && !(written instanceof Date)) {
+      const note = key.note?.(filled);
+      if (note !== undefined) this.notes.push(`${path.at(-1)} = ${JSON.stringify(filled)} ${note}`);
+      return decoded.value;
+    }
+    const [rule, example] = [`${path.at(-1)} must be ${key.rule}`, `for example: ${path.at(-1)} = ${key.example}`];
     const entries = isTable(filled) && Option.isSome(decode({})) ? Object.entries(filled) : [];
-    const wrong = entries.filter(([name, item]) => Option.isNone(decode({ [name]: item }))).map(([name]) => [...path, name]);
-    for (const place of wrong.length === 0 ? [path] : wrong)
-      this.fault(place, `${path.at(-1)} must be ${key.rule}`, `for example: ${path.at(-1)} = ${key.example}`);
+    const wrong = entries.filter(([name, item]) => Option.isNone(decode({ [name]: item })));
+    if (wrong.length === 0) return this.fault(path, rule, key.remedy?.(filled) ?? example);
+    for (const [name, item] of wrong) {
+      const place = [...path, name];
+      if (isTopKey(name) && typeof item !== "string") this.fault(place, `${name} stands in ${path.at(-1)}`, moveUp);
+      // TOML forgets how a number was written: 1.10 is 1.1.
+      else if (["number", "boolean"].includes(typeof item) && Option.isSome(decode({ [name]: "1" })))
+        this.fault(place, `${name} must be a text`, `put it in quotes, such as ${name} = "${JSON.stringify(item)}"`);
+      else this.fault(place, rule, example);
+    }
     return undefined;
   }
 
@@ -177,8 +181,10 @@ export class Reader {
       this.#broken.add(meant.join("."));
       this.fault([...path, name], `${name} is not known${path.length === 0 ? "" : ` in ${headerOf(String(path[0]))}`}`, hint);
     };
-    if (Object.hasOwn(topKeys, name)) return say("move it to the top of the file, above the first [section]", [name]);
-    const near = nearest(synonyms.get(name) ?? name.toLowerCase(), known);
+    if (Object.hasOwn(topKeys, name) || (path.length > 0 && name === "instances")) return say(moveUp, [name]);
+    const advice = path.length === 0 ? adviceFor(name) : undefined;
+    if (advice !== undefined) return say(advice);
+    const near = meantKey(name, known);
     if (near !== undefined) return say(`did you mean ${sectionsByName.has(near) ? headerOf(near) : near}?`, [...path, near]);
     if (isTable(value) && Object.keys(value).some((inner) => Object.hasOwn(topKeys, inner)))
       return say("move its keys to the top of the file, above the first [section]");

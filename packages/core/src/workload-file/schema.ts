@@ -73,12 +73,7 @@ export const runKeys = {
   memory: key(is.size(4), '"1GiB"', '`"256MiB"`; 512MiB for a vm', "Memory for each instance: reserved, and its limit."),
   disk: key(is.size(0), '"10GiB"', '`"0B"`', "Disk space reserved for each instance, besides its volumes."),
   replicas: key(is.whole(0, replicasMax), "3", "`1`", "How many instances run. Not for a daemon."),
-  schedule: key(
-    is.textOf(200),
-    '"30 2 * * *"',
-    "it runs once",
-    "When a job runs, in cron's form. Of six fields the first is seconds.",
-  ),
+  schedule: key(is.schedule, '"30 2 * * *"', "it runs once", "When a job runs: see [schedules](#schedules)."),
   time_zone: key(is.textOf(64), '"Europe/Berlin"', "UTC", "The schedule's time zone, by its IANA name."),
   timeout: key(is.duration(1_000, 14 * 86_400_000), '"30m"', "none", "A job's run is then stopped, and has failed."),
   singleton: key(is.truth, "true", "`false`", "Never placed twice. Its agent stops it when it is cut off."),

@@ -1,5 +1,6 @@
 /** From a decoded file to the stored spec: this is where defaults are filled in. */
 import { unpacksByDefault } from "../workload-spec/archives.ts";
+import { scheduleOf } from "../workload-spec/cron.ts";
 import { isPortable } from "../workload-spec/lease.ts";
 import type { Template, WorkloadSpec } from "../workload-spec/spec.ts";
 import { backupPolicyOf } from "./backup-section.ts";
@@ -23,14 +24,6 @@ const defaults = {
   vm: { cpuMillis: 1_000, memoryBytes: 512 * MiB, startMs: 300_000, stopMs: 30_000 },
 };
 
-const cronNicknames = new Map([
-  ["@hourly", "0 * * * *"],
-  ["@daily", "0 0 * * *"],
-  ["@weekly", "0 0 * * 0"],
-  ["@monthly", "0 0 1 * *"],
-  ["@yearly", "0 0 1 1 *"],
-]);
-
 export const machineKeyIn = (file: WorkloadFile): string | undefined =>
   [...Object.keys(machineKeys), "cloud_init"].find((key) => key in file);
 export const kindOf = (file: WorkloadFile): Template["kind"] =>
@@ -45,7 +38,7 @@ export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
   return {
     type,
     replicas: file.replicas ?? 1,
-    ...(cron !== undefined && { schedule: { cron: cronNicknames.get(cron) ?? cron, timeZone: file.time_zone ?? "UTC" } }),
+    ...(cron !== undefined && { schedule: scheduleOf(cron, file.time_zone) }),
     labels: file.labels ?? {},
     ...given({ tenant: file.tenant }),
     priority: file.priority ?? 50,
@@ -60,7 +53,7 @@ export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
     maxUnavailable: file.max_unavailable ?? 1,
     ...given({ onSecretChange: file.on_secret_change }),
     template: (file.unpack ?? unpacksByDefault(template)) ? { ...template, unpack: true } : template,
-    ...(file.backup && { backup: backupPolicyOf(file.backup, (written) => cronNicknames.get(written) ?? written) }),
+    ...(file.backup && { backup: backupPolicyOf(file.backup) }),
   };
 }
 

@@ -2,14 +2,20 @@
 import * as Schema from "effect/Schema";
 import * as SchemaGetter from "effect/SchemaGetter";
 import { GroupName, Labels } from "../agent-token/profile.ts";
-import { durationGrammar, durationText, parseDuration } from "../config/backup-settings.ts";
+import { durationText } from "../config/backup-settings.ts";
 import { between, listOf, matching, text } from "../kernel/fields.ts";
-import { parseBytes, parseCpuMillis } from "../text/parse-amount.ts";
+import { parseBytes, parseCpuMillis, sizeNote, sizeRemedy } from "../text/parse-amount.ts";
+import { durationRemedy, parseDurationMs } from "../text/parse-duration.ts";
+import { splitZone } from "../workload-spec/cron.ts";
 import { Name, User } from "../workload-spec/spec.ts";
 
 export interface Value<A> {
   readonly schema: Schema.Codec<A, unknown>;
   readonly rule: string;
+  /** For a value that is refused: a better hint than the key's example. */
+  readonly remedy?: (written: unknown) => string | undefined;
+  /** For a value that is taken: why it may surprise. It completes `KEY = VALUE …`. */
+  readonly note?: (written: unknown) => string | undefined;
   /** It may refer to the instance, as by `${ports:…}`. */
   readonly refers?: true;
 }
@@ -47,20 +53,28 @@ export const cores = value(
   "a number from 0.01 to 10000",
 );
 
-export const size = (leastMiB: number) =>
-  value(
-    converted(Schema.String, between(leastMiB * 2 ** 20, 2 ** 50), (written) => Math.round(parseBytes(written))),
-    `a size with its unit${leastMiB === 0 ? "" : `, at least ${leastMiB}MiB`}`,
-  );
+export const size = (leastMiB: number): Value<number> => ({
+  schema: converted(Schema.String, between(leastMiB * 2 ** 20, 2 ** 50), (written) => Math.round(parseBytes(written))),
+  rule: `a size with its unit${leastMiB === 0 ? "" : `, at least ${leastMiB}MiB`}`,
+  remedy: sizeRemedy,
+  note: sizeNote,
+});
 
-const millisecondsOf = (written: string): number =>
-  durationGrammar.test(written) ? parseDuration(written) : /^0m?s$/.test(written) ? 0 : Number.NaN;
+export const duration = (minMs: number, maxMs = 86_400_000): Value<number> => ({
+  schema: converted(Schema.String, between(minMs, maxMs), parseDurationMs),
+  rule: `a time from ${minMs === 0 ? "0s" : durationText(minMs)} to ${durationText(maxMs)}`,
+  remedy: durationRemedy,
+});
 
-export const duration = (minMs: number, maxMs = 86_400_000) =>
-  value(
-    converted(Schema.String, between(minMs, maxMs), millisecondsOf),
-    `a time from ${minMs === 0 ? "0s" : durationText(minMs)} to ${durationText(maxMs)}`,
-  );
+/** The rules of the spec check it. */
+export const schedule: Value<string> = {
+  ...textOf(200),
+  rule: "a schedule of at most 200 characters",
+  note: (written) =>
+    /^(?:\S+\s+){5}\*$/.test(splitZone(String(written))[1].trim())
+      ? "has six fields, so the first is seconds. In Nomad the last would be the year: for that meaning, leave it out"
+      : undefined,
+};
 
 /** Only as text: the numbers 400 and 0o620 cannot be told apart. */
 export const mode = value(

@@ -2,7 +2,7 @@
 import { parseSecretReference } from "../config/references.ts";
 import { backendOf, type Repository } from "./backup.ts";
 import type { SpecFault } from "./rules.ts";
-import { nextDueTime } from "./schedule.ts";
+import { cronFault, isTimeZone } from "./schedule.ts";
 import type { WorkloadSpec } from "./spec.ts";
 
 const fault = (key: string, message: string, hint: string): SpecFault => ({ path: ["backup", key], message, hint });
@@ -15,10 +15,10 @@ export function* backupFaults({ backup, template }: WorkloadSpec): Iterable<Spec
   else if (backup.volumes?.some((name) => !names.includes(name)) === true)
     yield fault("volumes", "the workload has no such volume", `write some of ${names.join(", ")}`);
   for (const [key, given] of Object.entries({ schedule, snapshot_schedule: snapshotSchedule })) {
-    if (given === undefined || nextDueTime(given, 0) !== null) continue;
-    yield nextDueTime({ ...given, timeZone: "UTC" }, 0) === null
-      ? fault(key, "the schedule is no cron expression, or never comes due", 'for example: "30 2 * * *"')
-      : fault("time_zone", "the time zone is not known", 'write an IANA name, such as "Europe/Berlin"');
+    const wrong = given && cronFault(given.cron);
+    if (wrong !== undefined) yield fault(key, wrong.message, wrong.hint);
+    else if (given !== undefined && !isTimeZone(given.timeZone))
+      yield fault("time_zone", "the time zone is not known", 'write an IANA name, such as "Europe/Berlin"');
   }
   for (const [key, words] of Object.entries({ before, after })) {
     if (words !== undefined && ((words[0] ?? "") === "" || words.join("").includes("\0")))

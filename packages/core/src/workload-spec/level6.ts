@@ -2,6 +2,7 @@
  * What feature level 6 added to a spec. Older members and agents would drop such a key without a word, so a cluster below that level
  * refuses the spec, and only agents of that level bid for the template. Each entry is the key as people write it, and whether it is used.
  */
+import { needsLevel6 } from "./schedule.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
 
 type Keys<T> = Readonly<Record<string, (value: T) => boolean>>;
@@ -18,6 +19,8 @@ const templateKeys: Keys<Template> = {
 
 /** Those that only members read. */
 const specKeys: Keys<WorkloadSpec> = {
+  "a schedule with L, W, # or @every": ({ schedule, backup }) =>
+    [schedule, backup?.schedule, backup?.snapshotSchedule].some(needsLevel6),
   // Nobody asked for this default, so an older agent may run the release, and checks it as it always did.
   checkRoute: ({ template }) => template.checkRoute !== undefined,
   "[[jobs]]": ({ application }) => application !== undefined,

@@ -4,7 +4,7 @@ import { backupFaults } from "./backup-rules.ts";
 import { checkFaults, checksOf } from "./checks.ts";
 import { needsLease } from "./lease.ts";
 import { needsOf, portKey } from "./needs.ts";
-import { nextDueTime } from "./schedule.ts";
+import { cronFault, isTimeZone } from "./schedule.ts";
 import { specBytesMax, type Template, type WorkloadSpec } from "./spec.ts";
 import { volumeFaults } from "./volume-rules.ts";
 
@@ -62,12 +62,10 @@ function* typeFaults({ type, schedule, template, onSecretChange }: WorkloadSpec)
     );
   if (schedule === undefined) return;
   if (type !== "job") yield fault(["schedule"], `a ${type} has no schedule`, 'write type = "job"');
-  if (nextDueTime({ cron: "* * * * *", timeZone: schedule.timeZone }, 0) === null)
+  if (!isTimeZone(schedule.timeZone))
     yield fault(["schedule", "timeZone"], "the time zone is not known", 'write an IANA name, such as "Europe/Berlin"');
-  if (nextDueTime({ cron: schedule.cron, timeZone: "UTC" }, 0) === null) {
-    const hint = 'write minute, hour, day, month and weekday, such as "30 2 * * *"';
-    yield fault(["schedule"], "the schedule is no cron expression, or never comes due", hint);
-  }
+  const wrong = cronFault(schedule.cron);
+  if (wrong !== undefined) yield { path: ["schedule"], ...wrong };
 }
 
 function* kindFaults({ kind, command, user, artifact, image, mounts, vm }: Template): Faults {
