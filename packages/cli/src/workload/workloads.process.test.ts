@@ -61,6 +61,19 @@ describe("workloads", { timeout: 180_000 }, () => {
     await aether("workload remove site --yes");
   });
 
+  it("are not ready while their init runs, and no check ends it", async () => {
+    const check = 'health = { command = "test -e made", grace = "0s", interval = "1s", failures = 1 }';
+    const [slow, failing] = await Promise.all([
+      run("slow", `command = ["sleep", "600"]\ninit.command = "sleep 3; touch made"\n${check}`),
+      run("failing", 'command = ["sleep", "600"]\ninit.command = "sleep 3; echo no room; exit 3"\nrestart.when = "never"', 1),
+    ]);
+    expect(slow.stderr).not.toContain("restarting");
+    expect(failing.stderr).toContain("aether: init has failed with exit code 3");
+    expect(failing.stderr).not.toContain("1 of 1 ready");
+    expect(lastLine(await run("failing", 'command = ["sleep", "600"]\ninit.command = "true"\nports = [{}]'))).toMatch(/^http/);
+    await Promise.all(["slow", "failing"].map((name) => aether(`workload remove ${name} --yes`)));
+  });
+
   it("run on the winner, and an update replaces them", async () => {
     const first = await run("hello", hello);
     const [, winner] = /hello\.0: (n\d) won auction \d+-\d+ with \d+/.exec(first.stderr) ?? [];

@@ -1,7 +1,16 @@
 /** `[init]` is a shell in front of the command. So it has the command's user, limits, log and signals, and outlives the agent too. */
 import { quoted } from "@aether/core/text/shell-quote";
+import { textIn } from "../telemetry/reading.ts";
 import { fillCommand } from "./references.ts";
 import type { Task } from "./runtime.ts";
+
+const shellName = "aether-init";
+
+/** `pid` is the instance's first process. Before its first exec that is the shim's `sh -s`, and during one it has no command line. */
+export function isInitShell(pid: number | null | undefined): boolean {
+  const line = typeof pid === "number" ? textIn(`/proc/${pid}/cmdline`) : "";
+  return line === "" || line === "sh\0-s\0" || line.includes(`\0${shellName}\0`);
+}
 
 /** What a start runs inside the instance. */
 export function startCommand(task: Task, command = task.template.command): readonly string[] {
@@ -15,5 +24,5 @@ export function startCommand(task: Task, command = task.template.command): reado
 ${run}
 [ -e ${creates} ] || { printf 'aether: init has not made %s; correct "creates"\\n' ${creates}; exit 1; }
 fi`;
-  return ["/bin/sh", "-c", `${creates === undefined ? run : once}\nexec "$@"`, "sh", ...fillCommand(task, command)];
+  return ["/bin/sh", "-c", `${creates === undefined ? run : once}\nexec "$@"`, shellName, ...fillCommand(task, command)];
 }

@@ -5,7 +5,7 @@ import { isPackedFolder } from "@aether/core/workload-spec/archives";
 import { needsLease } from "@aether/core/workload-spec/lease";
 import { UnfitArchive } from "../archive/entries.ts";
 import { asAccount, handOver, homeOf, lackOfUser, openUp, volumePathOf } from "./account.ts";
-import { startCommand } from "./init.ts";
+import { isInitShell, startCommand } from "./init.ts";
 import { execute } from "./execution.ts";
 import type { Launcher } from "./launcher.ts";
 import { livesFunction, sendSignal } from "./processes.ts";
@@ -73,6 +73,8 @@ export class ProcessRuntime implements Runtime {
 
   observe = (task: Task): Promise<Observation> => this.#launcher.observe(task);
   stop = (task: Task, graceMs: number): Promise<void> => this.#launcher.stop(task, task.template.stop.signal, graceMs);
+
+  isInInit = (task: Task): boolean => isInitShell(this.#launcher.locate(task).pid);
 
   signal(task: Task, signal: NodeJS.Signals): void {
     const { pid } = this.#launcher.locate(task);

@@ -89,6 +89,8 @@ export interface Runtime {
   stop(task: Task, graceMs: number): Promise<void>;
   /** Signals the main process alone, if it runs. A machine has none. */
   signal?(task: Task, signal: NodeJS.Signals): void;
+  /** Of a task with `init`: false once its command runs. A machine cannot tell. */
+  isInInit?(task: Task): boolean;
   /** Frees all but its log and volumes. */
   remove(task: Task): Promise<void>;
   /** Runs a command inside a running task: for health checks, `exec`, `shell` and `cp`. */

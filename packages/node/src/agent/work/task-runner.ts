@@ -4,11 +4,11 @@ import { killAfterMs } from "@aether/core/agent-protocol/times";
 import type { Assignment } from "@aether/core/placement/assignment";
 import type { Exit, PlacementReport } from "@aether/core/placement/report";
 import { isFinal } from "@aether/core/placement/transitions";
-import { hasCheck } from "@aether/core/workload-spec/checks";
 import { needsLease } from "@aether/core/workload-spec/lease";
 import { Uncovered } from "../runtime/guard.ts";
 import type { Observation, Task } from "../runtime/runtime.ts";
-import { watchHealth, type CheckStatus } from "./health.ts";
+import type { CheckStatus } from "./health.ts";
+import { isReadyAtStart, watchAfterInit } from "./init-wait.ts";
 import type { StopCause, TaskRecord, WorkPorts } from "./ports.ts";
 import { isLaunched, reasonOf } from "./record.ts";
 import { afterExit, timeoutText, unknownExit } from "./restart-policy.ts";
@@ -170,7 +170,7 @@ export class TaskRunner {
       const task = await resources.renew(prepared);
       const inputs = await resources.inputsOf(task);
       const ports = Object.entries(task.ports).map(([name, port]) => ({ name, port }));
-      const health = hasCheck(task.template) ? "unknown" : "unchecked";
+      const health = isReadyAtStart(task.template) ? "unchecked" : "unknown";
       const { timeoutMs } = task.template;
       const limit = timeoutMs === undefined ? {} : { endsAt: clock.now() + Math.min(timeoutMs, this.#leftMs()) };
       await this.#save({ task, stage: "launching", boot, startAt: clock.now(), ...limit }, { host: task.host, ports, health });
@@ -247,7 +247,7 @@ export class TaskRunner {
       this.#fence();
       this.#p.onChange();
       if (cause === null) this.#tell({ phase: "running", message: "", unenforced: seen.unenforced });
-      return this.#save({ stage: "launched", readyAt: hasCheck(task.template) ? readyAt : startAt });
+      return this.#save({ stage: "launched", readyAt: isReadyAtStart(task.template) ? startAt : readyAt });
     }
     const hasBooted = boot !== this.#p.boot;
     if (seen.state === "absent" && stage === "launching" && !hasBooted) return this.#save({ stage: "idle", cause: null });
@@ -276,7 +276,7 @@ export class TaskRunner {
       run.verdict = verdict;
       this.wake();
     };
-    run.unwatch = watchHealth(this.#p, task, this.#record, onVerdict, (status) => {
+    run.unwatch = watchAfterInit(this.#p, task, this.#record, onVerdict, (status) => {
       run.status = status;
       run.isUnsaved = task.template.readiness !== undefined;
       this.#tell(status);

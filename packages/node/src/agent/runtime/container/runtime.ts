@@ -8,6 +8,7 @@ import type { Exit } from "@aether/core/placement/report";
 import { textIn } from "../../telemetry/reading.ts";
 import { confine, removeCgroup, type Limits } from "../cgroups.ts";
 import { execute } from "../execution.ts";
+import { isInitShell } from "../init.ts";
 import type { Launcher } from "../launcher.ts";
 import { sendSignal } from "../processes.ts";
 import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "../runtime.ts";
@@ -102,6 +103,8 @@ export class ContainerRuntime implements Runtime {
     }
     await seen.exited;
   }
+
+  isInInit = (task: Task): boolean => isInitShell(pidOf(task));
 
   signal(task: Task, signal: NodeJS.Signals): void {
     const pid = this.#launcher.runs(task) ? pidOf(task) : null;

@@ -1,0 +1,41 @@
+/** While `[init]` runs, an instance is not ready, and its checks wait: they would end a long one again and again. */
+import { hasCheck } from "@aether/core/workload-spec/checks";
+import type { Template } from "@aether/core/workload-spec/spec";
+import { watchHealth } from "./health.ts";
+
+const lookMs = 100;
+/** Most are skipped or over by then, and each message is an entry of the log. */
+const quietMs = 2_000;
+
+/** The node cannot look into a machine. */
+const awaitsInit = ({ init, kind }: Template): boolean => init !== undefined && kind !== "vm";
+
+export const isReadyAtStart = (template: Template): boolean => !hasCheck(template) && !awaitsInit(template);
+
+/** `watchHealth`, from the end of init on. */
+export const watchAfterInit: typeof watchHealth = (ports, task, record, onVerdict, onStatus = () => undefined) => {
+  if (!awaitsInit(task.template) || record.readyAt !== null) return watchHealth(ports, task, record, onVerdict, onStatus);
+  const { clock } = ports;
+  let [isCancelled, isTold] = [false, false];
+  const look = async (): Promise<void> => {
+    const isInInit = (await ports.runtimeOf(task)).isInInit?.(task) === true;
+    if (isCancelled) return;
+    if (isInInit) {
+      cancel = clock.after(lookMs, () => void look());
+      if (isTold || clock.now() - record.startAt < quietMs) return;
+      isTold = true;
+      onStatus({ health: "unknown", message: "its init runs" });
+    } else if (hasCheck(task.template)) {
+      if (isTold) onStatus({ health: record.report.health, message: "" });
+      cancel = watchHealth(ports, task, { ...record, startAt: clock.now() }, onVerdict, onStatus);
+    } else {
+      onStatus({ health: "unchecked", message: "" });
+      onVerdict(null);
+    }
+  };
+  let cancel = clock.after(lookMs, () => void look());
+  return () => {
+    isCancelled = true;
+    cancel();
+  };
+};
