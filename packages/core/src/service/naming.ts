@@ -13,3 +13,6 @@ export const poolName = ({ pool }: Endpoint): string => `${pool}.pool`.toLowerCa
 
 /** What stands before a name to ask for this port (RFC 2782). */
 export const portLabels = ({ name, protocol }: Port): string => `_${name}._${protocol === "udp" ? "udp" : "tcp"}`;
+
+/** The service's name, for the workload of one of its releases. */
+export const serviceOfWorkload = (workload: string): string => workload.replace(/-r\d+$/, "");

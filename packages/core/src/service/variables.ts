@@ -22,3 +22,14 @@ export function serviceVariables(service: string, instances: readonly Endpoint[]
     }),
   };
 }
+
+/** The lasting address, as HOST:PORT: for the first port, and for each by its name. */
+export function addressVariables(
+  service: string,
+  address: { readonly host: string; readonly ports: readonly { readonly name: string; readonly port: number }[] } | undefined,
+): Record<string, string> {
+  const prefix = `AETHER_SERVICE_${variable(service)}_ADDRESS`;
+  const { host = "", ports = [] } = address ?? {};
+  const named = ports.toReversed().map(({ name, port }) => [`${prefix}_${variable(name)}`, addressText({ host, port })] as const);
+  return { ...Object.fromEntries(named), ...(ports[0] && { [prefix]: addressText({ host, port: ports[0].port }) }) };
+}

@@ -8,6 +8,7 @@ import type { AgentIdentity, View } from "./ports.ts";
 
 export const systemFolder = "/var/lib/aether-agent";
 export const lockName = "agent.lock";
+export const addressesFile = "addresses.json";
 export const endpointsFile = "endpoints.json";
 
 const format = 1;
@@ -55,14 +56,15 @@ export class AgentFolder {
   async keyForJoin(): Promise<{ readonly key: string; readonly isNew: boolean }> {
     const stored = await this.#key();
     const key = stored ?? makeKey();
-    for (const file of [files.view, endpointsFile]) await rm(join(this.path, file), { force: true });
+    for (const file of [files.view, endpointsFile, addressesFile]) await rm(join(this.path, file), { force: true });
     await this.#disk.writeDurably(join(this.path, files.key), key);
     return { key, isNew: stored === null };
   }
 
   /** The identity goes last, so that a new one never meets the old key or view. */
   async clear(): Promise<void> {
-    for (const file of [files.view, endpointsFile, files.key, files.identity]) await rm(join(this.path, file), { force: true });
+    for (const file of [files.view, endpointsFile, addressesFile, files.key, files.identity])
+      await rm(join(this.path, file), { force: true });
   }
 
   async #key(): Promise<string | null> {

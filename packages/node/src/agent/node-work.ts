@@ -157,6 +157,7 @@ export class NodeWork implements Work {
 
   obey(orders: Orders): void {
     this.#view = orders.view;
+    this.names.leaseUntil = orders.leaseUntil;
     const leaseCounts = this.#deadman.renew(orders.leaseUntil, ownView(orders.view, this.#o.node)?.watchdog);
     this.#supervisor.obey(leaseCounts ? orders : { ...orders, leaseUntil: 0 });
     this.#replicate(orders);

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { memberRegistryVariable, watchMember } from "@aether/cloud/local/member-watch";
 import { decodeText } from "@aether/core/text/decode-text";
+import { relayFlag } from "../agent/addresses/table.ts";
 import { proxyFlag } from "../agent/entrance/with-entrance.ts";
 import { systemFolder, type AgentFolder } from "../agent/folder.ts";
 import { AgentFault } from "../agent/host.ts";
@@ -64,6 +65,7 @@ export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv)
   try {
     if (args.includes("--help") || args.includes("-h")) process.stdout.write(usage);
     else if (args[0] === proxyFlag) await (await import("../agent/entrance/builtin/server.ts")).serveBuiltinProxy();
+    else if (args[0] === relayFlag) await (await import("../agent/addresses/relay/relay.ts")).serveRelay();
     else {
       const { path, member } = optionsOf(args, env);
       const folder = agentFolder(path);

@@ -21,9 +21,9 @@ export class ProxyFolder {
   readonly #dataDir: string;
   readonly #place: { readonly folder: string };
 
-  constructor(dataDir: string) {
+  constructor(dataDir: string, name = "entrance") {
     this.#dataDir = dataDir;
-    this.#place = { folder: join(dataDir, "entrance") };
+    this.#place = { folder: join(dataDir, name) };
     this.path = runPath(this.#place);
   }
 

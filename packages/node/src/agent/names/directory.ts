@@ -1,12 +1,13 @@
 /** The services that a node knows: those that members have broadcast, less its own instances that it has seen fail since. */
 import type { Frame } from "@aether/core/agent-protocol/frames";
 import type { PlacementReport } from "@aether/core/placement/report";
+import type { AddressRow } from "@aether/core/service/address";
 import { bySlot, endpointOf, isVisibleTo, type Endpoint, type EndpointRow } from "@aether/core/service/endpoint";
 import { Zone } from "./zone.ts";
 
 export type Changes = Omit<Frame<"broadcast">, "t">;
 
-const prefix = "endpoint/";
+const [prefix, addressPrefix] = ["endpoint/", "service-address/"];
 
 /** A release answers to its workload's name, `web-r3`, and while it leads also to its service's, `web`. */
 const namesOf = (id: string, { alias }: EndpointRow): readonly string[] => [id.slice(0, id.indexOf(".")), alias ?? []].flat();
@@ -15,9 +16,10 @@ export class Directory {
   readonly #reportOf: (id: string) => PlacementReport | undefined;
   /** Each by slot. */
   readonly #services = new Map<string, readonly Endpoint[]>();
-  /** As they came, by "endpoint/ID". */
+  /** As they came, by "endpoint/ID" and "service-address/NAME". */
   readonly things = new Map<string, unknown>();
   #zone: Zone | undefined;
+  onChange = (): void => undefined;
 
   /** `reportOf`: the state of a task of this node. */
   constructor(reportOf: (id: string) => PlacementReport | undefined) {
@@ -27,6 +29,8 @@ export class Directory {
   /** It costs as much as the services that change have instances. */
   take({ whole, things, removed }: Changes): void {
     if (whole) for (const known of [this.things, this.#services]) known.clear();
+    for (const thing of removed) if (thing.startsWith(addressPrefix)) this.things.delete(thing);
+    for (const [thing, row] of Object.entries(things)) if (thing.startsWith(addressPrefix)) this.things.set(thing, row);
     const changed = new Map<string, Map<string, Endpoint>>();
     const instancesOf = (name: string): Map<string, Endpoint> => {
       if (!changed.has(name)) changed.set(name, new Map(this.#services.get(name)?.map((one) => [one.id, one])));
@@ -52,6 +56,7 @@ export class Directory {
   /** Call it when a task's state has changed. */
   forget(): void {
     this.#zone = undefined;
+    this.onChange();
   }
 
   zone = (): Zone => (this.#zone ??= new Zone(this.#services, (one) => this.#serves(one)));
@@ -59,6 +64,21 @@ export class Directory {
   /** The healthy instances, as a workload of this tenant may see them. */
   instancesOf(service: string, tenant: string | null): readonly Endpoint[] {
     return (this.#services.get(service) ?? []).filter((one) => isVisibleTo(tenant, one) && this.#serves(one));
+  }
+
+  /** Undefined: nobody uses the service, or it is another tenant's. */
+  addressOf(service: string, tenant: string | null): AddressRow | undefined {
+    const row = this.things.get(addressPrefix + service) as AddressRow | undefined;
+    return tenant === null || row?.tenant === tenant ? row : undefined;
+  }
+
+  /** The addresses of these services, and the endpoints of their releases. */
+  thingsOf(services: readonly string[]): Record<string, unknown> {
+    const names = services.flatMap((service) => {
+      const endpoints = this.addressOf(service, null)?.sides.flatMap(({ workload }) => this.#services.get(workload) ?? []);
+      return endpoints === undefined ? [] : [addressPrefix + service, ...endpoints.map(({ id }) => prefix + id)];
+    });
+    return Object.fromEntries(names.map((name) => [name, this.things.get(name)]));
   }
 
   #serves({ id }: Endpoint): boolean {

@@ -1,13 +1,19 @@
 /** What a node's tasks get of names: a resolver, and the addresses of the services that they use. */
 import { randomInt } from "node:crypto";
-import { serviceVariables } from "@aether/core/service/variables";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { serviceOfWorkload } from "@aether/core/service/naming";
+import { addressVariables, serviceVariables } from "@aether/core/service/variables";
+import type { ServiceAddresses } from "../addresses/service-addresses.ts";
+import { addressesFile } from "../folder.ts";
 import type { AgentClock } from "../ports.ts";
 import type { Launcher } from "../runtime/launcher.ts";
 import type { Task } from "../runtime/runtime.ts";
 import type { Supervisor } from "../work/supervisor.ts";
 import { Directory, type Changes } from "./directory.ts";
 import { EndpointsFile } from "./endpoints-file.ts";
-import { NodeResolver, type NodeResolverOptions } from "./node-resolver.ts";
+import { etcHosts, lackOfHostsMount, writeHostsFile } from "./hosts-file.ts";
+import { NodeResolver, stampOf, type NodeResolverOptions } from "./node-resolver.ts";
 
 interface NodeNamesOptions extends Omit<NodeResolverOptions, "zone"> {
   readonly clock: AgentClock;
@@ -15,8 +21,10 @@ interface NodeNamesOptions extends Omit<NodeResolverOptions, "zone"> {
   readonly supervisor: () => Pick<Supervisor, "recordOf" | "tasks">;
 }
 
-/** Services that use each other must start in the end. */
-const waitMsMax = 30_000;
+/** Services that use each other must start in the end. A cluster below level 6 never sends an address. */
+const waitMsMax = { instance: 30_000, address: 2_000 };
+/** A lease is renewed when about 10 s are left. */
+const leaseLeftMsMin = 6_000;
 
 export class NodeNames {
   readonly directory: Directory;
@@ -24,6 +32,11 @@ export class NodeNames {
   readonly #file: EndpointsFile;
   readonly #o: NodeNamesOptions;
   readonly #waitingSince = new Map<string, number>();
+  #addresses: Promise<ServiceAddresses> | undefined;
+  #canMountHosts: Promise<boolean> | undefined;
+  #hostsStamp = "";
+  /** Of the agent's lease. It shows whether a leader hears the node. */
+  leaseUntil = 0;
 
   constructor(o: NodeNamesOptions) {
     this.directory = new Directory((id) => o.supervisor().recordOf(id)?.report);
@@ -35,6 +48,7 @@ export class NodeNames {
   /** Listens for the tasks that an earlier agent has started. */
   async open(): Promise<void> {
     await this.#file.load();
+    if (existsSync(join(this.#o.folder.path, addressesFile))) await this.#openAddresses();
     await this.#resume();
   }
 
@@ -43,39 +57,103 @@ export class NodeNames {
     this.#file.changed();
   }
 
-  /** Call it every few seconds: it follows the node's resolv.conf, and repeats what has failed. */
+  /** Call it every few seconds: it follows the node's resolv.conf and hosts, and repeats what has failed. */
   async check(): Promise<void> {
-    if (this.#resolver.isStale()) await this.#resume();
+    const [isStale, stamp] = [this.#resolver.isStale(), stampOf(etcHosts)];
+    const mounting =
+      stamp === this.#hostsStamp ? [] : this.#o.supervisor().tasks.filter(({ resolver }) => resolver?.files[etcHosts]);
+    this.#hostsStamp = stamp;
+    for (const task of mounting) writeHostsFile(task);
+    if (isStale || mounting.length > 0) await this.#resume();
+    await (await this.#addresses)?.check();
   }
 
   async close(): Promise<void> {
     await this.#resolver.close();
     await this.#file.close();
+    await (await this.#addresses)?.close();
   }
 
   /** A service without a healthy instance for which the task's start should wait. */
   awaitedBy({ id, workload, tenant, template }: Task): string | undefined {
+    const { directory } = this;
     const absent = template.uses?.find(
-      (service) => service !== workload && this.directory.instancesOf(service, tenant).length === 0,
+      (service) =>
+        ![workload, serviceOfWorkload(workload)].includes(service) && directory.instancesOf(service, tenant).length === 0,
     );
-    if (absent === undefined) return undefined;
+    const awaited = absent ?? template.uses?.find((service) => directory.addressOf(service, tenant) === undefined);
+    if (awaited === undefined) return undefined;
     const since = this.#waitingSince.get(id) ?? this.#o.clock.now();
     this.#waitingSince.set(id, since);
-    return this.#o.clock.now() - since < waitMsMax ? absent : undefined;
+    return this.#o.clock.now() - since < waitMsMax[absent === undefined ? "address" : "instance"] ? awaited : undefined;
   }
 
   /** Before each start. */
-  async attach({ resolver: _resolver, ...task }: Task): Promise<Task> {
+  async attach({ resolver: _resolver, hosts: _hosts, ...task }: Task): Promise<Task> {
     this.release(task.id);
-    const [resolver, { uses }] = [await this.#resolver.attach(task), task.template];
-    const variables = uses?.flatMap((service) =>
-      Object.entries(serviceVariables(service, this.directory.instancesOf(service, task.tenant), randomInt(2 ** 30))),
+    const [resolver, { uses = [] }] = [await this.#resolver.attach(task), task.template];
+    if (uses.length === 0) return { ...task, ...(resolver && { resolver }) };
+    const { serviceAddresses = {}, hosts = {} } = await (await this.#openAddresses()).attach(task);
+    const variables = uses.flatMap((service) =>
+      Object.entries({
+        ...serviceVariables(service, this.directory.instancesOf(service, task.tenant), randomInt(2 ** 30)),
+        ...addressVariables(service, serviceAddresses[service]),
+      }),
     );
-    return { ...task, ...(resolver && { resolver }), ...(variables && { serviceVariables: Object.fromEntries(variables) }) };
+    const attached = {
+      ...task,
+      ...(resolver && { resolver }),
+      serviceAddresses,
+      serviceVariables: Object.fromEntries(variables),
+    };
+    // A service of that name must not take the loopback's.
+    const { localhost: _localhost, ...names } = hosts;
+    return task.template.dns === false || Object.keys(names).length === 0
+      ? attached
+      : this.#withHosts({ ...attached, hosts: names });
+  }
+
+  /** Before a stop that was ordered. `isOver` ends the wait. */
+  async drain(task: Task, isOver: () => boolean): Promise<void> {
+    const rows = () =>
+      [task.workload, serviceOfWorkload(task.workload)].flatMap((name) => this.directory.addressOf(name, task.tenant) ?? []);
+    if (rows().length === 0) return;
+    const { drain } = await import("../addresses/drain.ts");
+    await drain(task, { rows, directory: this.directory, cgroups: this.#o.launcher.locate(task).cgroups, isOver });
   }
 
   release(id: string): void {
     this.#waitingSince.delete(id);
+  }
+
+  #openAddresses(): Promise<ServiceAddresses> {
+    const open = async (): Promise<ServiceAddresses> => {
+      const { ServiceAddresses } = await import("../addresses/service-addresses.ts");
+      const addresses = new ServiceAddresses({
+        ...this.#o,
+        directory: this.directory,
+        tasks: () => this.#o.supervisor().tasks,
+        isCutOff: () => this.leaseUntil - this.#o.clock.now() < leaseLeftMsMin,
+      });
+      await addresses.open();
+      this.directory.onChange = () => addresses.changed();
+      return addresses;
+    };
+    return (this.#addresses ??= open());
+  }
+
+  /** The runtimes of containers and machines write the names themselves. */
+  async #withHosts(task: Task): Promise<Task> {
+    const { resolver } = task;
+    if (task.template.kind !== "process" || resolver === undefined) return task;
+    const path = writeHostsFile(task);
+    this.#canMountHosts ??= lackOfHostsMount(path).then((why) => {
+      if (why !== null) this.#o.log.warn("service-name-not-given", { why, next: "write ${services:NAME} in place of NAME:PORT" });
+      return why === null;
+    });
+    return (await this.#canMountHosts)
+      ? { ...task, resolver: { ...resolver, files: { ...resolver.files, [etcHosts]: path } } }
+      : task;
   }
 
   #resume(): Promise<void> {

@@ -1,6 +1,6 @@
 /** Where a node's resolver listens, and who asks there: docs/internals/names.md. */
 import { createHmac } from "node:crypto";
-import { closeSync, constants, fchmodSync, ftruncateSync, mkdirSync, openSync, statSync, writeSync } from "node:fs";
+import { mkdirSync, statSync } from "node:fs";
 import { BlockList, isIPv4 } from "node:net";
 import { join } from "node:path";
 import { addressText, isLoopback, type HostPort } from "@aether/core/kernel/address";
@@ -13,6 +13,7 @@ import { textIn } from "../telemetry/reading.ts";
 import { reasonOf } from "../work/record.ts";
 import { Forwarder } from "./forwarder.ts";
 import { listen, type Listener, type Resolver } from "./listener.ts";
+import { writeInPlace } from "./mounted-file.ts";
 import { dnsPort, nameserversIn, nameserversOf, nsswitchOf, resolvConfOf, serversBeyondLoopback } from "./resolv-conf.ts";
 import type { Zone } from "./zone.ts";
 
@@ -194,18 +195,10 @@ export class NodeResolver {
     return [octet(0), octet(1), octet(2)];
   }
 
-  /** In place, because workloads have the file mounted. */
   #write(name: string, text: string): string {
     const path = join(this.#o.folder.path, "names", name);
-    if (textIn(path) === text) return path;
     mkdirSync(join(this.#o.folder.path, "names"), { recursive: true });
-    const file = openSync(path, constants.O_WRONLY | constants.O_CREAT);
-    try {
-      fchmodSync(file, 0o644);
-      ftruncateSync(file, writeSync(file, text));
-    } finally {
-      closeSync(file);
-    }
+    writeInPlace(path, text);
     return path;
   }
 
@@ -227,7 +220,7 @@ export class NodeResolver {
 
 const fileNameOf = ({ tenant, template }: Task): string => `${template.kind === "vm" ? "qemu" : "resolv"}.${tenant ?? ""}.conf`;
 
-function stampOf(path: string): string {
+export function stampOf(path: string): string {
   try {
     const { ino, size, mtimeMs } = statSync(path);
     return `${ino} ${size} ${mtimeMs}`;

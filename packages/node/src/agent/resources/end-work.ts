@@ -1,6 +1,7 @@
 /** Ends the workloads in a data folder whose agent does not run. Volumes stay. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { clearAddresses } from "../addresses/kernel.ts";
 import { DeadmanProcess } from "../deadman/deadman-process.ts";
 import { ProxyFolder } from "../entrance/proxy-folder.ts";
 import type { AgentFolder } from "../folder.ts";
@@ -30,6 +31,7 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
   const ends = records.map((record) => end(record));
   await Promise.allSettled(ends);
   await Promise.all(records.map(({ id }) => kill(id)));
+  await clearAddresses(folder.path);
   await new DeadmanProcess(folder.path).dismiss();
   endService(folder.path);
   await Promise.all(ends);

@@ -21,7 +21,7 @@ import { attachVolumes, deleteVolume, type VolumeSources } from "./volumes.ts";
 interface Sources extends VolumeSources {
   readonly node: string;
   readonly store: TaskStore;
-  readonly names: Pick<NodeNames, "attach" | "awaitedBy" | "release">;
+  readonly names: Pick<NodeNames, "attach" | "awaitedBy" | "drain" | "release">;
   readonly runtimes: Runtimes;
   readonly secrets: TaskSecrets;
   readonly fetchArtifact: (digest: string, signal: AbortSignal) => Promise<string>;
@@ -62,6 +62,7 @@ export class Resources {
   }
 
   awaitedService = (task: Task): string | undefined => this.#s.names.awaitedBy(task);
+  drain = (task: Task, isOver: () => boolean): Promise<void> => this.#s.names.drain(task, isOver);
 
   async renew(task: Task): Promise<Task> {
     const host = await this.#s.address().catch(() => task.host);

@@ -14,17 +14,19 @@ export const mountLines = (files: TaskResolver["files"] = {}): readonly string[]
 export const strictMountLines = (files: TaskResolver["files"]): readonly string[] =>
   Object.entries(files).map(([path, source]) => `/bin/mount -n --bind -o ro ${quoted(source)} ${quoted(path)}`);
 
-/** For a command that runs as the agent's user. Its PATH may be the workload's. */
+/** For a command that runs as the agent's user. Its PATH may be the workload's. Without root it takes a user namespace, and keeps its user. */
 export function withResolver({ resolver }: Pick<Task, "resolver">, command: readonly string[]): readonly string[] {
   const mounts = mountLines(resolver?.files);
   if (mounts.length === 0) return command;
+  const isRoot = process.getuid?.() === 0;
   return [
     "/usr/bin/unshare",
     "--mount",
     "--propagation=slave",
+    ...(isRoot ? [] : ["--map-current-user", "--keep-caps"]),
     "/bin/sh",
     "-ec",
-    [...mounts, 'exec "$@"'].join("\n"),
+    [...mounts, `exec ${isRoot ? "" : "/usr/bin/setpriv --inh-caps=-all --ambient-caps=-all "}"$@"`].join("\n"),
     "sh",
     ...command,
   ];

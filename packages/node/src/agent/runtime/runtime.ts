@@ -26,6 +26,8 @@ export interface Task extends Assignment {
   readonly serviceVariables?: Readonly<Record<string, string>>;
   /** Their lasting addresses. The first port is the service's own. */
   readonly serviceAddresses?: Readonly<Record<string, ServiceAddress>>;
+  /** For its /etc/hosts: the address of each short name. */
+  readonly hosts?: Readonly<Record<string, string>>;
 }
 
 export interface ServiceAddress {

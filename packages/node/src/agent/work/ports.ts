@@ -60,6 +60,8 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     acquire(id: string, assignment: Assignment, signal: AbortSignal): Promise<Task>;
     /** A service that the task uses, while its start should wait for a healthy instance of that. */
     awaitedService?(task: Task): string | undefined;
+    /** Resolves when other services have let go of the task, or `isOver`. */
+    drain?(task: Task, isOver: () => boolean): Promise<void>;
     /** Before each start: the address may have changed, a port may be taken, and a boot unmounts volumes. */
     renew(task: Task): Promise<Task>;
     /** Reads secrets, and writes the template's files. */

@@ -206,6 +206,11 @@ export class TaskRunner {
       });
       // A full disk must not keep it running.
       await this.#p.store.save(this.#record).catch(() => undefined);
+      if (this.#p.resources.drain !== undefined && (cause.why === "ordered" || cause.why === "rerun")) {
+        await this.#p.resources.drain(task, () => this.#isClosed || run.exit !== undefined || this.#lacksLease(task));
+        // The next agent finds the cause, and drains on.
+        if (this.#isClosed) return;
+      }
       await this.#stop(task);
       [this.#run, this.#isDue] = [null, true];
     } else if (run.verdict === null && this.#record.readyAt === null) await this.#save({ readyAt: this.#p.clock.now() });

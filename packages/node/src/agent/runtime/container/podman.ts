@@ -45,6 +45,7 @@ export function taskOptions(task: Task, { files }: Inputs): readonly string[] {
     ...(command.length === 0 ? [] : [`--entrypoint=${JSON.stringify(command)}`]),
     ...(user === undefined ? [] : [`--user=${user}`]),
     ...(task.resolver?.nameservers ?? []).map((server) => `--dns=${server}`),
+    ...Object.entries(task.hosts ?? {}).map(([name, address]) => `--add-host=${name}:${address}`),
     ...ports.map(({ name, to, protocol }) => {
       const port = task.ports[name];
       return `--publish=${host}:${port}:${to ?? port}/${protocol === "udp" ? "udp" : "tcp"}`;

@@ -70,7 +70,7 @@ cd /run/aether
 umask 022
 ${[...(await mountCommands(task)), ...(await Promise.all(files)), ...atBoot].join("\n")}
 ${write("environment", exportsOf(inputs.environment))}
-${write("start", startScript(startCommand(task), powerOff))}
+${hostsScript(task)}${write("start", hostsScript(task) + startScript(startCommand(task), powerOff))}
 ${write("stop", stopScript(task.template.stop.signal))}
 if [ -d /run/systemd/system ]; then
   printf %s ${quoted(unit)} >/run/systemd/system/aether-workload.service
@@ -82,6 +82,13 @@ fi
 }
 
 const write = (file: string, text: string): string => `umask 077; printf %s ${quoted(text)} >${file}; umask 022`;
+
+/** The disk keeps the lines of the last start. cloud-init may write the file anew after the boot script, so it runs again at the start. */
+function hostsScript({ hosts }: Task): string {
+  if (hosts === undefined) return "";
+  const lines = Object.entries(hosts).map(([name, address]) => `${address} ${name} # aether\n`);
+  return `{ sed -i '/ # aether$/d' /etc/hosts; printf %s ${quoted(lines.join(""))} >>/etc/hosts; } 2>/dev/null || :\n`;
+}
 
 /** Outer folders first. */
 async function mountCommands(task: Task): Promise<string[]> {

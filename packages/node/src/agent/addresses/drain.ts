@@ -1,0 +1,64 @@
+/**
+ * An instance's own node confirms its drain: nobody is connected to it any more. That costs the cluster nothing, however many nodes
+ * use the service, and it also sees the nodes that have not heard the news.
+ */
+import { readFile, readlink } from "node:fs/promises";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { AddressRow } from "@aether/core/service/address";
+import type { Directory } from "../names/directory.ts";
+import { pidsIn } from "../runtime/cgroups.ts";
+import type { Task } from "../runtime/runtime.ts";
+
+/** Between two looks; for the leader to unlist it; and without a connection after that. Other nodes hear of it when this one does. */
+const timesMs = { look: 200, unlist: 5_000, quiet: 1_000 };
+/** ESTABLISHED, SYN_RECV and CLOSE_WAIT in the kernel's tcp_states.h: an answer may still be due. */
+const openStates = new Set(["01", "03", "08"]);
+
+interface Surroundings {
+  /** The lasting addresses that may lead to the task. */
+  readonly rows: () => readonly AddressRow[];
+  readonly directory: Directory;
+  readonly cgroups: readonly string[];
+  readonly isOver: () => boolean;
+}
+
+/** Resolves when the task may be stopped. A service's last instance is not drained: that would only lengthen the outage. */
+export async function drain(task: Task, { rows, directory, cgroups, isOver }: Surroundings): Promise<void> {
+  const began = performance.now();
+  const until = began + Math.max(...rows().map(({ drainMs }) => drainMs));
+  const hasOthers = (): boolean =>
+    rows().some(({ sides }) =>
+      sides.some(({ workload }) => directory.instancesOf(workload, task.tenant).some(({ id }) => id !== task.id)),
+    );
+  let [usedAt, known] = [began, new Set<string>()];
+  for (; performance.now() < until && !isOver(); await sleep(timesMs.look)) {
+    const isListed = directory.things.has(`endpoint/${task.id}`) && performance.now() - began < timesMs.unlist;
+    if (!isListed && !hasOthers()) return;
+    const peers = await peersOf(task, cgroups);
+    // A short connection between two looks may have left one that waits to be forgotten.
+    if (isListed || peers.some(({ peer, isOpen }) => isOpen || !known.has(peer))) usedAt = performance.now();
+    else if (performance.now() - usedAt >= timesMs.quiet) return;
+    known = new Set(peers.map(({ peer }) => peer));
+  }
+}
+
+/** The TCP connections to the task's ports, by proc_net_tcp.rst. Those of a container are in its own network namespace. */
+async function peersOf(task: Task, cgroups: readonly string[]): Promise<readonly { peer: string; isOpen: boolean }[]> {
+  const namespaceOf = (pid: number): Promise<string> => readlink(`/proc/${pid}/ns/net`).catch(() => "");
+  const pids = new Map<string, number>();
+  for (const pid of [...(task.template.kind === "container" ? cgroups.flatMap(pidsIn) : []), process.pid])
+    pids.set(await namespaceOf(pid), pid);
+  pids.delete("");
+  const peers = [];
+  for (const pid of pids.values()) {
+    const ports = task.template.ports.map(({ name, to }) => (pid === process.pid ? undefined : to) ?? task.ports[name] ?? 0);
+    const hex = ports.map((port) => port.toString(16).toUpperCase().padStart(4, "0"));
+    const line = new RegExp(`^ *\\d+: \\w+:(?:${hex.join("|")}) (\\w+:\\w+) (\\w\\w) `, "gm");
+    for (const file of ["tcp", "tcp6"])
+      for (const [, peer = "", state = ""] of (await readFile(`/proc/${pid}/net/${file}`, "latin1").catch(() => "")).matchAll(
+        line,
+      ))
+        peers.push({ peer, isOpen: openStates.has(state) });
+  }
+  return peers;
+}

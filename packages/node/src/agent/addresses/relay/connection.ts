@@ -1,0 +1,114 @@
+/** One connection through the relay. Between two HTTP requests it can move to another instance, unseen by the client. */
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { HostPort } from "@aether/core/kernel/address";
+import type { Side } from "../table.ts";
+import { HttpExchanges } from "./http-exchanges.ts";
+import type { Targets } from "./targets.ts";
+
+/** For one instance; for finding any that takes the connection; and between two rounds of tries. */
+const timesMs = { connect: 2_000, search: 5_000, pause: 100 };
+export const socketOptions = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 };
+
+export class Connection {
+  readonly #client: Socket;
+  readonly #targets: Targets;
+  readonly #exchanges: HttpExchanges | undefined;
+  /** `sides`: as they were when the instance was chosen. */
+  #upstream: { readonly socket: Socket; readonly instance: HostPort; readonly sides: readonly Side[] } | undefined;
+  /** What the client has sent while an instance is dialled. */
+  #held: Buffer[] | undefined;
+
+  /** It dials at once, because in some protocols the server speaks first. */
+  constructor(client: Socket, targets: Targets, isHttp: boolean) {
+    this.#client = client;
+    this.#targets = targets;
+    this.#exchanges = isHttp ? new HttpExchanges() : undefined;
+    if (isHttp) targets.followers.add(this.#leaveIfUnlisted);
+    client.on("error", () => this.#upstream?.socket.destroy());
+    client.on("close", () => {
+      targets.followers.delete(this.#leaveIfUnlisted);
+      this.#upstream?.socket.destroySoon();
+    });
+    client.on("data", (bytes: Buffer) => this.#fromClient(bytes));
+    client.on("drain", () => this.#upstream?.socket.resume());
+    client.on("end", () => void (this.#held === undefined && (this.#upstream?.socket ?? client).end()));
+    void this.#dial([]);
+  }
+
+  #fromClient(bytes: Buffer): void {
+    const next = this.#exchanges?.isIdle === true ? this.#nextInstance() : undefined;
+    if (next !== undefined) this.#leave();
+    this.#exchanges?.sent(bytes);
+    if (this.#upstream?.socket.write(bytes) === true) return;
+    this.#client.pause();
+    if (this.#held !== undefined) this.#held.push(bytes);
+    else if (this.#upstream === undefined) void this.#dial([bytes], next);
+  }
+
+  /** Where the next request goes, if not where the last one went. Shares count for each request, as at an entrance. */
+  #nextInstance(): HostPort | undefined {
+    const [upstream, { sides }] = [this.#upstream, this.#targets];
+    if (upstream === undefined || (upstream.sides === sides && sides.length === 1)) return undefined;
+    const side = this.#targets.pickSide();
+    if (upstream.sides === sides && side?.instances.includes(upstream.instance) === true) return undefined;
+    return this.#targets.pick(side);
+  }
+
+  /** So an instance that drains loses its kept-alive connections as soon as they are idle. */
+  readonly #leaveIfUnlisted = (): void => {
+    const upstream = this.#upstream;
+    if (upstream === undefined || upstream.sides === this.#targets.sides || this.#exchanges?.isIdle !== true) return;
+    if (!this.#targets.has(upstream.instance) && !this.#client.readableEnded) this.#leave();
+  };
+
+  #leave(): void {
+    this.#upstream?.socket.destroy();
+    this.#upstream = undefined;
+    this.#client.resume();
+  }
+
+  async #dial(held: Buffer[], first?: HostPort): Promise<void> {
+    this.#held = held;
+    const until = performance.now() + timesMs.search;
+    for (let instance = first ?? this.#targets.pick(); !this.#client.destroyed; instance = this.#targets.pick()) {
+      const { sides } = this.#targets;
+      if (instance !== undefined) {
+        const socket = connect({ ...instance, ...socketOptions }).on("error", () => undefined);
+        const timer = setTimeout(() => socket.destroy(new Error("it takes no connection")), timesMs.connect);
+        const isOpen = await once(socket, "connect").then(Boolean, () => false);
+        clearTimeout(timer);
+        if (isOpen) return this.#join(socket, instance, sides);
+      }
+      if (performance.now() > until) break;
+      if (instance === undefined || this.#targets.isShunned(instance)) await sleep(timesMs.pause);
+      if (instance !== undefined) this.#targets.shun(instance);
+    }
+    reset(this.#client);
+  }
+
+  #join(socket: Socket, instance: HostPort, sides: readonly Side[]): void {
+    const client = this.#client;
+    if (client.destroyed) return void socket.destroy();
+    for (const bytes of this.#held ?? []) socket.write(bytes);
+    [this.#upstream, this.#held] = [{ socket, instance, sides }, undefined];
+    socket.on("data", (bytes: Buffer) => {
+      this.#exchanges?.received(bytes);
+      if (!client.write(bytes)) socket.pause();
+      this.#leaveIfUnlisted();
+    });
+    socket.on("drain", () => client.resume());
+    socket.on("end", () => client.end());
+    socket.on("error", () => reset(client));
+    if (client.readableEnded) socket.end();
+    else client.resume();
+    this.#leaveIfUnlisted();
+  }
+}
+
+/** The client must not take a broken answer for a whole one. A socket that is being shut down cannot be reset. */
+function reset(socket: Socket): void {
+  if (socket.destroyed || socket.writableEnded) socket.destroy();
+  else socket.resetAndDestroy();
+}

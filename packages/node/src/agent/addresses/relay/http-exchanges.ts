@@ -1,0 +1,114 @@
+/**
+ * Follows the HTTP/1.1 messages of one connection (RFC 9112, 6.3), to know when no request is under way. It changes no byte.
+ * At anything that it does not understand it gives up, and the connection then stays with its instance.
+ */
+
+const lineBytesMax = 64 * 1024;
+const pipelineMax = 64;
+
+/** The bytes of a body. Null: the connection does not return to HTTP/1.1 after this head. */
+type Body = number | "chunked" | null;
+
+export class HttpExchanges {
+  /** Of the requests that lack their whole answer. */
+  readonly #methods: string[] = [];
+  readonly #requests = new Messages((head) => this.#request(head));
+  readonly #answers = new Messages(
+    (head) => this.#answer(head),
+    () => void (this.#isInterim || this.#methods.shift()),
+  );
+  #isInterim = false;
+  #isLost = false;
+
+  get isIdle(): boolean {
+    return !this.#isLost && this.#methods.length === 0 && this.#requests.isBetween && this.#answers.isBetween;
+  }
+
+  sent(bytes: Buffer): void {
+    this.#isLost ||= !this.#requests.take(bytes);
+  }
+
+  received(bytes: Buffer): void {
+    this.#isLost ||= this.#methods.length === 0 || !this.#answers.take(bytes);
+  }
+
+  #request(head: string): Body {
+    const method = /^([A-Z-]+) \S+ HTTP\/1\.1\r\n/.exec(head)?.[1];
+    if (method === undefined || method === "CONNECT" || this.#methods.push(method) > pipelineMax) return null;
+    return bodyOf(head, 0);
+  }
+
+  #answer(head: string): Body {
+    const status = Number(/^HTTP\/1\.1 (\d{3})/.exec(head)?.[1] ?? 101);
+    if (status === 101 || this.#methods.length === 0) return null;
+    this.#isInterim = status < 200;
+    const isEmpty = this.#isInterim || status === 204 || status === 304 || this.#methods[0] === "HEAD";
+    return isEmpty && !closes.test(head) ? 0 : bodyOf(head, null);
+  }
+}
+
+const closes = /^connection:.*\bclose\b/im;
+
+function bodyOf(head: string, otherwise: Body): Body {
+  if (closes.test(head)) return null;
+  const encoding = /^transfer-encoding:(.*)/im.exec(head)?.[1];
+  if (encoding !== undefined) return /\bchunked\s*$/i.test(encoding) ? "chunked" : null;
+  const length = /^content-length:(.*)/im.exec(head)?.[1]?.trim();
+  return length === undefined ? otherwise : /^\d{1,15}$/.test(length) ? Number(length) : null;
+}
+
+/** The messages of one direction. */
+class Messages {
+  readonly #onHead: (head: string) => Body;
+  readonly #onEnd: () => void;
+  /** What follows the bytes that are skipped. */
+  #next: "head" | "end" | "chunk" | "trailer" = "head";
+  #skip = 0;
+  #text = "";
+
+  constructor(onHead: (head: string) => Body, onEnd = (): void => undefined) {
+    this.#onHead = onHead;
+    this.#onEnd = onEnd;
+  }
+
+  get isBetween(): boolean {
+    return this.#next === "head" && this.#text === "";
+  }
+
+  /** False: these are no messages. */
+  take(bytes: Buffer): boolean {
+    for (let at = 0; ;) {
+      const skipped = Math.min(this.#skip, bytes.length - at);
+      at += skipped;
+      this.#skip -= skipped;
+      if (this.#skip === 0 && this.#next === "end") {
+        this.#next = "head";
+        this.#onEnd();
+      }
+      if (at === bytes.length) return true;
+      const ending = this.#next === "head" ? "\r\n\r\n" : "\r\n";
+      // An ending that began in earlier bytes is found line by line.
+      const mark = this.#text === "" ? ending : "\n";
+      const found = bytes.indexOf(mark, at, "latin1");
+      const end = found < 0 ? bytes.length : found + mark.length;
+      this.#text += bytes.toString("latin1", at, end);
+      at = end;
+      if (this.#text.length > lineBytesMax || (this.#text.endsWith(ending) && !this.#read())) return false;
+    }
+  }
+
+  #read(): boolean {
+    const text = this.#text;
+    this.#text = "";
+    if (this.#next === "head") {
+      const body = this.#onHead(text);
+      if (body === null) return false;
+      [this.#next, this.#skip] = body === "chunked" ? ["chunk", 0] : ["end", body];
+    } else if (this.#next === "chunk") {
+      const size = Number.parseInt(/^[\da-f]{1,12}(?=[;\s])/i.exec(text)?.[0] ?? "", 16);
+      if (Number.isNaN(size)) return false;
+      [this.#next, this.#skip] = size === 0 ? ["trailer", 0] : ["chunk", size + "\r\n".length];
+    } else if (text === "\r\n") this.#next = "end";
+    return true;
+  }
+}

@@ -1,0 +1,35 @@
+/** What a node's lasting addresses lead to. A relay outlives upgrades, so later releases must keep to this shape. */
+import type { HostPort } from "@aether/core/kernel/address";
+
+/** A release with its share, and at least one instance. */
+export interface Side {
+  readonly weight: number;
+  readonly instances: readonly HostPort[];
+}
+
+/** One port of a lasting address. */
+export interface Forward {
+  readonly host: string;
+  /** What workloads dial. */
+  readonly port: number;
+  /** Where the relay listens. It differs from `port` where the kernel translates. */
+  readonly relayPort: number;
+  readonly protocol: "http" | "tcp" | "udp";
+  /** The kernel leads connections straight to the instances. */
+  readonly isDirect: boolean;
+  /** The container networks that may dial it, beside the node itself. */
+  readonly subnets: readonly string[];
+  readonly sides: readonly Side[];
+}
+
+/** table.json in the relay's folder. */
+export interface RelayTable {
+  /** The agent's data folder. The relay ends when that is gone. */
+  readonly dataDir: string;
+  readonly forwards: readonly Forward[];
+}
+
+export const [tableFile, controlSocket] = ["table.json", "control.sock"];
+
+/** As `aetherd agent --relay`, it runs the relay. */
+export const relayFlag = "--relay";
