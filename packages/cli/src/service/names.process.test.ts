@@ -93,6 +93,11 @@ describe.skipIf(namedProgram === undefined || !hasDig)("names on a local cluster
     }
   });
 
+  it.skipIf(!canMount)("include the short name of a used service, which leads to an instance", async () => {
+    const { stdout, stderr } = await operator.run("exec", "app", "--", "bash", "-c", "cat </dev/tcp/db/8000");
+    expect(stdout, stderr).toBe("hello");
+  });
+
   it("are fed into a zone once the leader has the key", async () => {
     const set = `service feed set lan --zone Example.Test. --server ${bind.server} --key-name aether --secret`;
     expect(await aether(`${set} ${bind.secret}`, exit.usage)).not.toContain(bind.secret);

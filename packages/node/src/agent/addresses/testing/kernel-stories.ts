@@ -1,0 +1,102 @@
+/** Run in a network namespace of its own, which is the node. Another one is a second node. */
+import assert from "node:assert/strict";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, rmSync } from "node:fs";
+import { connect, createServer } from "node:net";
+import { join } from "node:path";
+import type { HostPort } from "@aether/core/kernel/address";
+import { waitUntil } from "../../entrance/proxy-folder.ts";
+import { addressFolder, clearAddresses } from "../kernel.ts";
+import { Rig } from "./rig.ts";
+
+const [scratch = ""] = process.argv.slice(2);
+const sh = (script: string): string => execFileSync("sh", ["-ec", script], { encoding: "utf8" });
+const folderOf = (name: string): string => mkdirSync(join(scratch, name), { recursive: true }) ?? join(scratch, name);
+
+/** Each answers a line with its port. */
+const servers = `for (const port of [1, 2]) net.createServer((s) => s.on("error", () => {}).on("data", () => s.write("" + port))).listen(port);
+  process.stdin.on("end", process.exit).resume(); console.log()`;
+const other = spawn("unshare", ["--net", process.execPath, "-e", servers], { stdio: ["pipe", "pipe", "inherit"] });
+await once(other.stdout, "data");
+sh(`ip link set lo up; ip link add eth0 type veth peer name eth0 netns ${other.pid}
+  ip address add 192.0.2.1/24 dev eth0; ip link set eth0 up
+  nsenter -n -t ${other.pid} sh -ec 'ip address add 192.0.2.2/24 dev eth0; ip link set eth0 up'`);
+const far = (port: number): HostPort => ({ host: "192.0.2.2", port });
+
+const ask = ({ host, port }: HostPort): Promise<string> =>
+  new Promise((resolve) => {
+    const socket = connect({ host, port, timeout: 20_000 });
+    socket.on("error", ({ code = "" }: NodeJS.ErrnoException) => resolve(code)).on("timeout", () => resolve("timeout"));
+    socket.on("data", (bytes) => socket.destroy() && resolve(String(bytes))).write("\n");
+  });
+async function answersOf(address: HostPort, count = 40): Promise<string[]> {
+  const answers = [];
+  while (answers.length < count) answers.push(await ask(address));
+  return answers;
+}
+const kindsOf = async (address: HostPort): Promise<string> => [...new Set(await answersOf(address))].toSorted().join();
+
+// The kernel alone serves a TCP port, although another program has its number.
+await once(createServer((socket) => socket.on("error", () => undefined).end("stranger")).listen(8_000), "listening");
+let rig = new Rig(folderOf("a"));
+await rig.set("db", "tcp", [[10_000]]);
+const db = await rig.use("db");
+assert.deepEqual([db.port, db.hasName, await ask(db)], [8_000, true, "ECONNREFUSED"]);
+await rig.set("db", "tcp", [[10_000, far(1), far(2)]]);
+assert.equal(await kindsOf(db), "1,2");
+assert.equal(addressFolder(folderOf("a")).runs("proxy"), false);
+
+// Shares count, and an open connection keeps its instance.
+await rig.set("db", "tcp", [[10_000, far(1)]]);
+const open = connect(db);
+await once(open, "connect");
+await rig.set("db", "tcp", [
+  [2_000, far(1)],
+  [8_000, far(2)],
+]);
+const share = (await answersOf(db, 400)).filter((answer) => answer === "2").length / 400;
+assert.ok(share > 0.65 && share < 0.95, `${share} went to the candidate`);
+await rig.set("db", "tcp", [[10_000, far(2)]]);
+open.write("\n");
+assert.deepEqual([String((await once(open, "data"))[0]), await kindsOf(db)], ["1", "2"]);
+
+// Another tenant's address leads nowhere. An HTTP port passes the relay, under its own number.
+assert.equal(await ask({ ...(await rig.use("db", "shop")), port: 8_000 }), "ECONNREFUSED");
+await rig.set("api", "http", [[10_000, far(9), far(1)]]);
+const api = await rig.use("api");
+assert.deepEqual([api.port, await kindsOf(api)], [8_000, "1"]);
+
+// A firewall's reload is undone.
+sh("nft flush ruleset");
+await rig.addresses.check();
+assert.equal(await ask(db), "2");
+
+// After a boot without a leader it has the same addresses, and finds out by itself which instances are dead.
+await rig.set("db", "tcp", [[10_000, far(9), far(2)]]);
+const { tasks, warnings } = rig;
+await rig.addresses.close();
+await clearAddresses(folderOf("a"));
+assert.equal(sh("nft list tables; ip route show table local root 240.0.0.0/4"), "");
+rig = new Rig(folderOf("a"));
+rig.tasks.push(...tasks);
+rig.isCutOff = true;
+await rig.addresses.open();
+assert.ok(await waitUntil(async () => (await kindsOf(db)) === "2", 30_000));
+assert.equal(await ask(api), "1");
+
+// A second agent of this computer has its own. It clears up after one whose folder is gone.
+const second = new Rig(folderOf("b"));
+await second.set("db", "tcp", [[10_000, far(1)]]);
+assert.deepEqual([await ask(await second.use("db")), await ask(db)], ["1", "2"]);
+await second.addresses.close();
+rmSync(folderOf("b"), { recursive: true });
+rig.tasks.length = 0;
+await rig.addresses.check();
+assert.match(sh("nft list tables"), /^table [^\n]+\n$/);
+await rig.use("db");
+rig.tasks.length = 0;
+await rig.addresses.check();
+assert.equal(sh("nft list tables; ip route show table local root 240.0.0.0/4"), "");
+assert.deepEqual([...warnings, ...rig.warnings, ...second.warnings], []);
+process.exit(0);

@@ -1,0 +1,5 @@
+/** The relay without the rest of `aetherd`. */
+import { serveRelay } from "../relay/relay.ts";
+
+await serveRelay();
+process.exit(0);
