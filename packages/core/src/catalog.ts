@@ -83,6 +83,7 @@ export const eventCatalog: ReadonlyMap<string, { readonly noun: string; readonly
   ["AgentAdmitted", { noun: "agent", times: [] }],
   ["AgentLabelled", { noun: "agent", times: [] }],
   ["AgentDrainStarted", { noun: "agent", times: [] }],
+  ["AgentDrainLimited", { noun: "agent", times: ["deadline"] }],
   ["AgentEvacuated", { noun: "agent", times: [] }],
   ["AgentDrained", { noun: "agent", times: [] }],
   ["AgentDrainCancelled", { noun: "agent", times: [] }],

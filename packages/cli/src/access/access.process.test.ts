@@ -163,6 +163,36 @@ describe("access to workloads", { timeout: 120_000 }, () => {
     expect(await sh("aether logs count --follow --lines 2")).toBe("4\n5\n");
   });
 
+  it("cp reaches the volume of a job that has ended, and nothing beside it", async () => {
+    await run("dump", "echo rows > dumps/db.sql", 'type = "job"\nvolumes = [{ name = "dumps", path = "dumps", size = "1MiB" }]');
+    expect(
+      await sh("aether cp spec.toml dump:dumps; aether cp dump:dumps . >&2; cmp spec.toml dumps/spec.toml; cat dumps/db.sql"),
+    ).toMatch(/to dump\.0 on n\d\nrows\n$/);
+    await expect(sh("aether cp dump:dumps/../.. out")).rejects.toThrow("only its volumes can be reached: dumps");
+  });
+
+  it("a job that runs into its timeout stops its release, with its last lines", async () => {
+    const service = 'name = "shop"\n[[services]]\nname = "api"\ncommand = ["sleep", "100"]\ncpu = 0.1\n';
+    const job =
+      '[[jobs]]\nname = "migrate"\nbefore = ["api"]\ncommand = "echo waits for a lock; exec sleep 100"\ncpu = 0.1\ntimeout = "1s"';
+    writeFileSync(join(cwd, "shop.toml"), service + job);
+    await expect(sh("aether deploy shop.toml")).rejects.toThrow(
+      /is run before api\.1.*cancelled: job migrate has failed: migrate\.0: it ran into its timeout of 1 s\n {2}\| waits for a lock/s,
+    );
+    expect(await sh("aether apps")).toMatch(/shop +migrate +failed +before api/);
+  });
+
+  it("a drain's deadline ends a run that hangs", async () => {
+    await run("hang", "exec sleep 100", 'schedule = "0 0 1 1 *"');
+    await sh("aether workload restart hang --detach");
+    const show = () => operator.json<WorkloadShown>("workload", "show", "hang");
+    await expect.poll(async () => (await show()).state, patiently).toBe("running");
+    const { node } = await show();
+    expect(await sh(`aether node drain ${node} --deadline 2s; aether node undrain ${node}`)).toContain("is drained");
+    expect(await show()).toMatchObject({ state: "scheduled", outcome: "failed" });
+    await expect.poll(() => operator.json("workload", "show", "web"), patiently).toMatchObject({ state: "running" });
+  });
+
   it("logs --follow goes on in a new placement, and when its member dies", async () => {
     const logs = begin(["logs", "web", "--instance", "0", "--follow"]);
     await logs.prints("one\n");

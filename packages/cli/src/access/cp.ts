@@ -9,13 +9,13 @@ import { exit, Failure, usage } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { follow } from "../shell/progress.ts";
 import { printResult } from "../shell/result.ts";
-import { findRunning } from "./instances.ts";
+import { findCopied } from "./instances.ts";
 import { pack, type Tally } from "./pack.ts";
 import { openStream, type Stream } from "./stream.ts";
 import { BadArchive } from "./tar.ts";
 import { moveInto, unpack } from "./unpack.ts";
 
-type Remote = Awaited<ReturnType<typeof findRunning>> & { readonly path: string };
+type Remote = Awaited<ReturnType<typeof findCopied>> & { readonly path: string };
 
 const remotePattern = /^([a-z0-9][a-z0-9.-]*):(.*)$/s;
 const messageCharsMax = 1_000;
@@ -28,7 +28,7 @@ export const run: Run = async (call, shell) => {
   if (source === "-" || target === "-")
     throw usage("cp does not use standard input or output", "for a pipe: aether exec WORKLOAD -- cat FILE");
   const [, workload = "", path = ""] = from ?? to ?? [];
-  const remote = { ...(await findRunning(call, shell, workload)), path };
+  const remote = { ...(await findCopied(call, shell, workload)), path };
   const tally: Tally = { files: 0, bytes: 0, skipped: [] };
   const progress = follow(shell);
   const timer = setInterval(
@@ -68,12 +68,13 @@ export const run: Run = async (call, shell) => {
 
 /** "." copies a folder's contents. */
 const nameOf = (path: string): string => (["", ".."].includes(basename(path)) ? "." : basename(path));
+const placeOf = ({ placement, atRest }: Remote["instance"]) => ({ placement, ...(atRest && { atRest }) });
 const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();
 
 async function upload(source: string, { context, instance, path }: Remote, tally: Tally): Promise<void> {
   if (!existsSync(source)) throw new Failure(exit.notFound, `there is no ${source} on this computer`, "check the path");
   const archive = pack(source, tally);
-  const stream = await openStream(context, instance, { t: "upload", placement: instance.placement, path, name: nameOf(source) });
+  const stream = await openStream(context, instance, { t: "upload", ...placeOf(instance), path, name: nameOf(source) });
   await Promise.all([stream.end.transmit(channels.stdin, archive), succeeded(stream, instance)]);
 }
 
@@ -84,7 +85,7 @@ async function download({ context, instance, path }: Remote, target: string, tal
   const draft = mkdtempSync(`${dirname(to)}/.aether-cp-`);
   process.once("exit", () => rmSync(draft, { recursive: true, force: true, maxRetries: 3 }));
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(exit.interrupted));
-  const stream = await openStream(context, instance, { t: "download", placement: instance.placement, path });
+  const stream = await openStream(context, instance, { t: "download", ...placeOf(instance), path });
   const success = succeeded(stream, instance);
   // Why the archive ended says more than that it ended too early.
   async function* archive(): AsyncGenerator<Buffer> {
@@ -95,12 +96,16 @@ async function download({ context, instance, path }: Remote, target: string, tal
   moveInto(Buffer.from(join(draft, "item")), Buffer.from(to));
 }
 
-async function succeeded({ stderr, exited }: Stream, { name, workload }: Remote["instance"]): Promise<void> {
+async function succeeded({ stderr, exited }: Stream, { name, workload, atRest }: Remote["instance"]): Promise<void> {
   let said = "";
   for await (const text of stderr.setEncoding("utf8")) said = (said + String(text)).slice(0, messageCharsMax);
   const code = await exited;
   if (code === 0) return;
   const why = printable(said.trim().replaceAll("\n", "; ")) || `the copy ended with exit code ${code}`;
-  const hint = code === 127 ? "copying needs sh and tar inside the workload" : `look inside: aether shell ${workload}`;
+  const hint = atRest
+    ? "check the path; at rest no link is followed, and the node needs tar"
+    : code === 127
+      ? "copying needs sh and tar inside the workload"
+      : `look inside: aether shell ${workload}`;
   throw new Failure(code === exit.notFound ? code : exit.failed, `${name}: ${why}`, hint);
 }

@@ -2,9 +2,11 @@
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { ServiceShown } from "@aether/core/application/shapes";
 import type { InstanceShown, WorkloadShown } from "@aether/core/scheduler/shapes";
+import { slotOf } from "@aether/core/workload-spec/storage";
 import type { Api } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";
+import { requireLevel } from "../context/require-level.ts";
 import { orNull, readWorkload } from "../placement/read.ts";
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
@@ -59,6 +61,39 @@ export async function findRunning(
   const { name, given } = targetOf(call, word);
   const connection = await connect(call, shell);
   const workload = await readTarget(connection.api, name, shell).finally(() => connection.close());
+  return { context: connection.context, instance: runningOf(workload, given, shell) };
+}
+
+export type Copied = Pick<InstanceShown, "workload" | "name" | "node" | "placement"> & { readonly atRest?: true };
+
+/** An instance that runs; else one that has volumes. */
+export async function findCopied(call: Invocation, shell: Shell, word: string): Promise<{ context: Context; instance: Copied }> {
+  const { name, given } = targetOf(call, word);
+  const connection = await connect(call, shell);
+  try {
+    const workload = await readTarget(connection.api, name, shell);
+    const asked = workload.instances.some(({ placement }) => placement === given)
+      ? given?.split(".")[1]
+      : given?.replace(/^[^.]*\./, "");
+    const runs = workload.instances.some(
+      (each) => each.state === "running" && (asked === undefined || each.name === `${workload.name}.${asked}`),
+    );
+    const volume = runs
+      ? undefined
+      : workload.volumes.find(({ id, deleting }) => !deleting && slotOf(id) === (asked ?? slotOf(id)));
+    if (volume === undefined) return { context: connection.context, instance: runningOf(workload, given, shell) };
+    const instance = `${workload.name}.${slotOf(volume.id)}`;
+    await requireLevel(connection.api, 6, `${instance} is not running, and a copy at rest`);
+    return {
+      context: connection.context,
+      instance: { workload: workload.name, name: instance, node: volume.node, placement: instance, atRest: true },
+    };
+  } finally {
+    connection.close();
+  }
+}
+
+function runningOf(workload: WorkloadShown, given: string | undefined, shell: Shell): InstanceShown {
   const named = placementsOf(workload, given);
   const [instance, other] = named.filter(({ state }) => state === "running");
   if (instance === undefined) {
@@ -70,5 +105,5 @@ export async function findRunning(
     );
   }
   if (other !== undefined && shell.errIsTerminal) shell.err(`${instance.name} on ${instance.node}; --instance chooses another\n`);
-  return { context: connection.context, instance };
+  return instance;
 }

@@ -25,6 +25,8 @@ const filters: readonly Flag[] = [
 const watch = (about: string): Flag => ({ name: "watch", short: "w", kind: "switch", about });
 const sortKeys = ["name", "cpu", "memory", "disk", "load", "pressure", "temperature", "wear"];
 
+const deadline = (about: string) => ({ name: "deadline", kind: "duration", placeholder: "TIME", about }) as const;
+
 export const nodeCommands: readonly CommandSpec[] = [
   {
     path: ["node", "list"],
@@ -112,10 +114,16 @@ export const nodeCommands: readonly CommandSpec[] = [
     about: "Its services move to other nodes, its jobs finish, and its daemons stop last.",
     examples: [
       { line: "aether node drain n2", about: "and wait until it is drained" },
+      { line: "aether node drain n2 --deadline 30m", about: "do not wait longer for a job" },
       { line: "aether node drain n2 --reason 'disk swap' --detach", about: "do not wait" },
     ],
     args: [nodeArgument],
-    flags: [reason, detach, timeout("how long to follow without progress (60s)")],
+    flags: [
+      deadline("then stop whatever still runs on it"),
+      reason,
+      detach,
+      timeout("how long to follow without progress (60s)"),
+    ],
     outputs: tableAndJson,
     load: () => import("./drain.ts"),
   },
@@ -143,6 +151,7 @@ export const nodeCommands: readonly CommandSpec[] = [
         kind: "switch",
         about: "also from joining, on-duty or draining, and if quorum is at risk; needs --reason",
       },
+      deadline("drain it first, and stop whatever still runs after this time"),
       reason,
       detach,
       timeout("how long to follow (60s)"),

@@ -1,5 +1,6 @@
 import { dutyWord } from "@aether/core/node/transitions";
 import { connect } from "../context/connection.ts";
+import { requireLevel } from "../context/require-level.ts";
 import type { Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { follow } from "../shell/progress.ts";
@@ -20,6 +21,7 @@ export const run: Run = async (call, shell) => {
   const evacuation = new Evacuation(connection.api, name, progress.tell);
   const duty = await drain(connection.api, name, {
     reason: call.text("reason") ?? "",
+    deadlineMs: call.duration("deadline"),
     detached,
     withinMs: call.duration("timeout") ?? followMs,
     say: (text) => progress.say(text),
@@ -42,6 +44,8 @@ export const run: Run = async (call, shell) => {
 
 export interface DrainOptions {
   readonly reason: string;
+  /** What still runs then is stopped. */
+  readonly deadlineMs?: number | undefined;
   readonly detached: boolean;
   readonly withinMs: number;
   readonly say: (text: string) => void;
@@ -53,8 +57,10 @@ export interface DrainOptions {
 
 /** Resolves with the duty reached: decommissioned, or draining when detached. */
 export async function drain(api: Api, name: string, options: DrainOptions): Promise<string> {
+  const { reason, deadlineMs } = options;
+  if (deadlineMs !== undefined) await requireLevel(api, 6, "--deadline");
   if (!options.detached) await options.evacuation?.begin();
-  await askDuty(api, name, "drain", { reason: options.reason });
+  await askDuty(api, name, "drain", { reason, deadlineMs });
   if (options.detached) return "draining";
   const wait = { api, name, what: `${name} is drained`, withinMs: options.withinMs, say: options.say };
   return followNode(wait, async (node) => {
@@ -64,7 +70,7 @@ export async function drain(api: Api, name: string, options: DrainOptions): Prom
       const why = node.agent?.contact === "suspected" ? ", and its agent is silent" : "";
       const left = await options.evacuation?.look();
       if (left !== undefined) {
-        const advanced = left.advanced || (left.busy && options.patient === true);
+        const advanced = left.advanced || ((left.busy || node.agent?.deadline !== undefined) && options.patient === true);
         return { waiting: `${name} is draining${why}: ${left.text}`, advanced };
       }
       return node.duty === "draining" ? { waiting: `${name} is draining${why}` } : { ready: node.duty };

@@ -9,6 +9,7 @@ import { nodeNamed } from "../members/node-name.ts";
 import { readNode } from "../members/row.ts";
 import { orNull, readCarried } from "../placement/read.ts";
 import { instanceColumns } from "../placement/text.ts";
+import { momentText } from "../shell/moment.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
@@ -61,6 +62,7 @@ const factsOf = (node: NodeAnswer): Record<string, string> => ({
   duty: dutyText(node),
   contact: contactText(node),
   reason: node.reason === "" ? "-" : node.reason,
+  deadline: node.agent?.deadline === undefined ? "" : momentText(node.agent.deadline),
   ...(node.agent && agentFacts(node.agent, node.duty)),
   version: `${node.version}, of index ${node.index}`,
 });

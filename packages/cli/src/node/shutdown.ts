@@ -12,6 +12,8 @@ import { connect } from "../context/connection.ts";
 import { saveContext } from "../context/contexts.ts";
 import { readFence } from "../fence/api.ts";
 import { some } from "../fence/text.ts";
+import { Evacuation } from "../placement/evacuation.ts";
+import { drain } from "./drain.ts";
 import { orNull } from "../placement/read.ts";
 import { clusterFolder, type ClusterFolder } from "../home/home.ts";
 import type { Run } from "../shell/command.ts";
@@ -32,10 +34,23 @@ export const run: Run = async (call, shell) => {
   const reason = call.text("reason") ?? "";
   if (call.switched("force") && reason === "" && !shell.inIsTerminal)
     throw usage("--force needs --reason TEXT", "it is written into the log, for whoever asks later why");
+  const deadlineMs = call.duration("deadline");
+  if (deadlineMs !== undefined && call.switched("detach"))
+    throw usage("a shutdown has to wait for its drain", "first: aether node drain NODE --deadline TIME --detach");
   const connection = await connect(call, shell);
   const name = await nodeNamed(connection.api, call.arg("node"));
   const progress = follow(shell);
   const options = { reason, withinMs: call.duration("timeout") ?? followMs, say: (text: string) => progress.say(text) };
+  if (deadlineMs !== undefined) {
+    const evacuation = new Evacuation(connection.api, name, progress.tell);
+    await drain(connection.api, name, {
+      ...options,
+      deadlineMs,
+      evacuation,
+      detached: false,
+      patient: call.duration("timeout") === undefined,
+    });
+  }
   await beginOrForce(connection.api, shell, name, { ...options, force: call.switched("force") });
   if (call.switched("detach")) {
     connection.close();

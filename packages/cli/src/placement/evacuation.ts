@@ -75,7 +75,7 @@ function moveOf({ name, placement, node }: InstanceShown, workload: WorkloadShow
     const isStuck = ["restarting", "failed", "succeeded", "unknown"].includes(next.state);
     return isStuck ? resting(`on ${next.node}: ${statusText(next)}`) : going(`moves to ${next.node}`);
   }
-  if (old?.state === "succeeded" || old?.state === "failed") return resting(old.state);
+  if (old?.state === "succeeded" || old?.state === "failed" || old?.state === "stopped") return resting(old.state);
   if (old?.state === "stopping") return going("is stopping");
   if (workload.type === "daemon") return old === undefined ? resting("stopped") : resting("stops last");
   if (workload.waiting !== null && workload.waiting.reasons.length > 0)

@@ -57,8 +57,10 @@ function textOf(event: Event, entry: EntryAnswer, before: WorkloadSpec | undefin
     return `${instance} on ${actor}: ${statusText({ ...event.state, state: event.state.phase })}`;
   if (event.type === "PlacementStopOrdered")
     return `${instance} is to stop: ${event.reason}${event.by === undefined ? "" : ` by ${event.by}`}`;
-  if (event.type === "PlacementAbandoned")
-    return `${instance} is abandoned: ${event.because === undefined ? "its node is gone" : `${actor} confirms its box off: ${event.because}`}`;
+  if (event.type === "PlacementAbandoned") {
+    const why = event.because === undefined ? "its node is gone or cut off" : `${actor} confirms its box off: ${event.because}`;
+    return `${instance} is abandoned: ${why}`;
+  }
   if (event.type === "PlacementFenced") return `${instance} has ended: its node is proven off`;
   if (event.type === "AccessOpened")
     return `${`${event.kind} ${event.target}`.trim()} in ${instanceOf(event.placement)} on ${event.node}, by ${event.by} from ${event.address}`;

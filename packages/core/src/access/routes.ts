@@ -25,15 +25,28 @@ const Exec = Schema.Struct({
   ),
 });
 
+/** With `atRest`, `placement` names an instance, and the path lies in one of its volumes. Feature level 6. */
+const copy = { placement, path: Word, atRest: Schema.optionalKey(Schema.Literal(true)) };
+
 export const AccessRequest = Schema.Union([
   Exec,
-  Schema.Struct({ t: Schema.Literal("download"), placement, path: Word }),
-  Schema.Struct({ t: Schema.Literal("upload"), placement, path: Word, name: matching(/^(?!\.\.$)[^/\0]+$/, "a file's name") }),
+  Schema.Struct({ t: Schema.Literal("download"), ...copy }),
+  Schema.Struct({ t: Schema.Literal("upload"), ...copy, name: matching(/^(?!\.\.$)[^/\0]+$/, "a file's name") }),
 ]);
 export type AccessRequest = typeof AccessRequest.Type;
 
+export type CopyRequest = Exclude<AccessRequest, { t: "exec" }>;
+
+/** `kind` and `user` are those of the volume's workload. */
+export interface VolumeAccess {
+  readonly id: string;
+  readonly writes: boolean;
+  readonly kind: "process" | "container";
+  readonly user?: string;
+}
+
 /** What a member sends the agent. With `graceMs`, a command whose client is gone gets the end of its input, and so long before it is killed. */
-export type StreamOrder = LogsRequest | (typeof Exec.Type & { readonly graceMs?: number });
+export type StreamOrder = LogsRequest | (typeof Exec.Type & { readonly graceMs?: number; readonly volume?: VolumeAccess });
 
 const websocket = { method: "GET", raw: "websocket", params: { name: Schema.String } } as const;
 

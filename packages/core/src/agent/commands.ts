@@ -37,6 +37,14 @@ export const ReportAgent = defineCommand({ ...agent, type: "ReportAgent", fields
 export const LeaveAgent = defineCommand({ ...agent, type: "LeaveAgent", fields: {} });
 export const LabelAgent = defineCommand({ ...operator, type: "LabelAgent", fields: labelFields });
 export const DrainAgent = defineCommand({ ...operator, type: "DrainAgent", fields: { reason } });
+export const DrainDeadlineMs = between(0, 30 * 86_400_000);
+/** Drains a member, an agent or both. For a drain under way it sets the deadline anew. */
+export const DrainWithin = defineCommand({
+  ...operator,
+  roles: ["operator"],
+  type: "DrainWithin",
+  fields: { reason, deadlineMs: DrainDeadlineMs },
+});
 export const CompleteEvacuation = defineCommand({ ...member, type: "CompleteEvacuation", fields: {} });
 export const UndrainAgent = defineCommand({ ...operator, type: "UndrainAgent", fields: {} });
 export const ShutDownAgent = defineCommand({
@@ -45,7 +53,7 @@ export const ShutDownAgent = defineCommand({
   fields: { force: Schema.optional(Schema.Boolean), reason },
 });
 export const RevokeAgent = defineCommand({ ...operator, type: "RevokeAgent", fields: { reason } });
-/** Its due time has come: a shutdown ends without its receipt, or the row of one that left is removed. */
+/** Its due time has come: an evacuation ends, a shutdown ends without its receipt, or the row of one that left is removed. */
 export const ExpireAgent = defineCommand({ ...member, type: "ExpireAgent", fields: {} });
 /** The leader has waited out the lease that was valid at the entry `since`. */
 export const CompleteHandover = defineCommand({ ...member, type: "CompleteHandover", fields: { since: Index } });

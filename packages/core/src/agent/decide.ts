@@ -5,6 +5,8 @@ import { reject, type Command, type Decide, type Decision } from "../kernel/comm
 import type { DomainEvent } from "../kernel/event.ts";
 import { isNewer } from "../kernel/view.ts";
 import type { World } from "../kernel/world.ts";
+import { DrainNode } from "../node/commands.ts";
+import { decideDrain } from "../node/decide.ts";
 import { volumeRefusal, volumesOn } from "../node/holdings.ts";
 import { members } from "../node/state.ts";
 import { contactEvent, dutyWord } from "../node/transitions.ts";
@@ -54,13 +56,18 @@ export const agentRules = [
         : { events: [events.AgentLabelled.of(id, { profile })] };
     }),
   ),
-  commands.DrainAgent.decidedBy(
-    withRow((row, { id, reason = "" }, world) => {
-      if (isDrained(row.duty)) return nothing;
-      if (row.revoked || !allows(row.duty, "AgentDrainStarted")) return illegal(id, row, "only a node on duty can be drained");
-      return { events: [events.AgentDrainStarted.of(id, { reason, evacuates: hasPlacements(world, id) })] };
-    }),
-  ),
+  commands.DrainAgent.decidedBy(withRow((row, { id, reason = "" }, world) => drain(world, id, row, reason))),
+  commands.DrainWithin.decidedBy((world, { id, reason = "", deadlineMs }, { at }) => {
+    const [row, member] = [world.get(agents, id)?.row, world.get(members, id)?.row];
+    const hasAgent = row !== undefined && !row.left;
+    const ofMember = hasAgent && (member?.left ?? true) ? nothing : decideDrain(world, DrainNode.of(id, { reason }));
+    if ("rejected" in ofMember || !hasAgent || (member?.left === false && standingOf(row) !== "active")) return ofMember;
+    const ofAgent = drain(world, id, row, reason);
+    if ("rejected" in ofAgent) return ofAgent;
+    const evacuates = isDrained(row.duty) ? row.evacuating : hasPlacements(world, id);
+    const limited = evacuates ? [events.AgentDrainLimited.of(id, { deadline: at + deadlineMs })] : [];
+    return { events: [...ofMember.events, ...ofAgent.events, ...limited] };
+  }),
   commands.CompleteEvacuation.decidedBy((world, { id }) =>
     isEvacuated(world, id) ? { events: [events.AgentEvacuated.of(id, {})] } : nothing,
   ),
@@ -94,6 +101,7 @@ export const agentRules = [
   commands.ExpireAgent.decidedBy((world, { id }, { at }) => {
     const row = world.get(agents, id)?.row;
     if (row === undefined || at < (dueOf(row) ?? Infinity)) return nothing;
+    if (row.evacuating) return { events: [events.AgentEvacuated.of(id, {})] };
     return { events: [row.left ? events.AgentForgotten.of(id, {}) : events.AgentLeft.of(id, { confirmed: false })] };
   }),
   commands.RecordAgentContact.decidedBy((world, { contact, names, asOf }) => ({
@@ -107,6 +115,12 @@ export const agentRules = [
 ];
 
 /** By name, because that noun builds on this one. */
+function drain(world: World, id: string, row: AgentRow, reason: string): Decision {
+  if (isDrained(row.duty)) return nothing;
+  if (row.revoked || !allows(row.duty, "AgentDrainStarted")) return illegal(id, row, "only a node on duty can be drained");
+  return { events: [events.AgentDrainStarted.of(id, { reason, evacuates: hasPlacements(world, id) })] };
+}
+
 const hasPlacements = (world: World, id: string): boolean => world.countBy("placement", "node", id) > 0;
 
 export const isEvacuated = (world: World, id: string): boolean =>

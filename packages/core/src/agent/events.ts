@@ -4,7 +4,7 @@ import { TokenId } from "../agent-token/commands.ts";
 import { Sha256 } from "../agent-token/events.ts";
 import { Profile } from "../agent-token/profile.ts";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
-import { between, Index, text } from "../kernel/fields.ts";
+import { between, Index, text, Timestamp } from "../kernel/fields.ts";
 import { reasonCharsMax } from "../node/events.ts";
 
 const first = { v: 1, level: 3 } as const;
@@ -66,6 +66,8 @@ export const AgentDrainStarted = defineEvent({
   type: "AgentDrainStarted",
   fields: { reason: Reason, evacuates: Schema.optionalKey(Schema.Boolean) },
 });
+/** At this time its evacuation ends, and the agent stops what still runs. */
+export const AgentDrainLimited = defineEvent({ type: "AgentDrainLimited", v: 1, level: 6, fields: { deadline: Timestamp } });
 export const AgentEvacuated = defineEvent({ ...first, type: "AgentEvacuated", fields: {} });
 export const AgentDrained = defineEvent({ ...first, type: "AgentDrained", fields: {} });
 export const AgentDrainCancelled = defineEvent({ ...first, type: "AgentDrainCancelled", fields: {} });
@@ -92,6 +94,7 @@ export const agentEvents = [
   AgentAdmitted,
   AgentLabelled,
   AgentDrainStarted,
+  AgentDrainLimited,
   AgentEvacuated,
   AgentDrained,
   AgentDrainCancelled,

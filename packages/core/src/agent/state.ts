@@ -22,6 +22,8 @@ export interface AgentRow {
   readonly duty: Duty;
   /** It drains, and still has instances. */
   readonly evacuating: boolean;
+  /** When the evacuation ends, whatever still runs. */
+  readonly deadline?: number;
   /** The entry that ordered this duty. */
   readonly since: { readonly index: number; readonly at: number };
   /** Why it is drained, shut down or revoked. */
@@ -48,8 +50,8 @@ export function standingOf(row: AgentRow): Standing {
 /** While the row of an agent that left is there, a restore cannot bring its key back. */
 const leftKeptMs = 366 * 86_400_000;
 
-export const dueOf = ({ duty, since, left }: AgentRow): number | null =>
-  duty === "shutting-down" ? since.at + (left ? leftKeptMs : stopMs) : null;
+export const dueOf = ({ duty, since, left, deadline }: AgentRow): number | null =>
+  duty === "shutting-down" ? since.at + (left ? leftKeptMs : stopMs) : (deadline ?? null);
 
 /** Whether the leader listens for it. Also for one that is revoked or was thrown out: `lost` says that its lease is over. */
 export const isJudged = ({ key, vacated }: AgentRow): boolean => key !== null && !vacated;
@@ -118,8 +120,10 @@ export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, contex
       return { ...step(row, event.type), contact: row.contact === "unknown" ? "reachable" : row.contact };
     case "AgentDrainStarted":
       return { ...step(row, event.type), since, reason: event.reason, evacuating: event.evacuates === true };
+    case "AgentDrainLimited":
+      return { ...row, deadline: event.deadline };
     case "AgentEvacuated":
-      return { ...row, evacuating: false };
+      return evacuated(row);
     case "AgentShutdownStarted":
       return { ...step(row, event.type), since, reason: event.reason };
     case "AgentDrained":
@@ -141,8 +145,10 @@ export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, contex
 
 function step(row: AgentRow, event: DutyEvent): AgentRow {
   if (!allows(row.duty, event)) throw new Error(`${event} is not legal for an agent that is ${row.duty}`);
-  return { ...row, duty: agentTransitions[event].to, evacuating: false };
+  return { ...evacuated(row), duty: agentTransitions[event].to };
 }
+
+const evacuated = ({ deadline: _deadline, ...row }: AgentRow): AgentRow => ({ ...row, evacuating: false });
 
 /** Whether giving the name to this boot takes it from one that may hold a lease. */
 export const takesLease = (row: AgentRow, boot: string | null): boolean =>

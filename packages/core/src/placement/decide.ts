@@ -21,7 +21,7 @@ export const placementRules = [
     if (!isNewer(stamp, row.report?.stamp)) return reject("stale", `placement ${id} has a newer receipt`);
     const agent = world.get(agents, row.node)?.row;
     const isOnlyBoot = agent?.handover === null && agent.report?.stamp.boot === stamp.boot;
-    if (isFinal(state.phase) && !isOnlyBoot && templateOf(world, row)?.singleton === true)
+    if (isFinal(state.phase) && !isOnlyBoot && (row.singleton ?? templateOf(world, row)?.singleton) === true)
       return reject("not_ready", `another boot of node ${row.node} may still run ${id}`);
     return { events: [PlacementReported.of(id, { stamp, state }), ...volumeEvents(world, row, state.phase)] };
   }),

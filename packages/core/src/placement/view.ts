@@ -28,7 +28,7 @@ export const placementView: NounView<PlacementRow> = {
       tenant,
       vlan,
       reservation,
-      template,
+      template: row.singleton === true ? { ...template, singleton: true } : template,
     };
   },
   receipt: ReportPlacement.type,

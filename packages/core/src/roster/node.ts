@@ -20,6 +20,8 @@ const AgentAnswer = named(
   Schema.Struct({
     ...standing,
     ...Profile.fields,
+    /** Of its drain: what still runs then is stopped. */
+    deadline: Schema.optionalKey(Count),
     revoked: Schema.Boolean,
     managed: Schema.Boolean,
     /** False while it is only expected. */
@@ -98,8 +100,22 @@ function showAgent({
   key,
   token,
   report,
+  deadline,
 }: AgentRow): typeof AgentAnswer.Type {
   const { version = null, level = null, running = null, strays = [], refused = [] } = report?.state ?? {};
   const reported = { version, level, generation: reportedIn({ report }) || null, running, strays, refused };
-  return { address, duty, contact, left, reason, ...profile, revoked, managed, joined: key !== null, token, ...reported };
+  return {
+    address,
+    duty,
+    contact,
+    left,
+    reason,
+    ...profile,
+    revoked,
+    managed,
+    joined: key !== null,
+    token,
+    ...reported,
+    ...(deadline !== undefined && { deadline }),
+  };
 }

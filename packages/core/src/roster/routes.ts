@@ -1,6 +1,6 @@
 /** The routes of all nodes of the cluster. They stand above the nouns that store nodes. */
 import * as Schema from "effect/Schema";
-import { DrainAgent, ShutDownAgent, UndrainAgent } from "../agent/commands.ts";
+import { DrainAgent, DrainDeadlineMs, DrainWithin, ShutDownAgent, UndrainAgent } from "../agent/commands.ts";
 import { agents } from "../agent/state.ts";
 import { reject, type Rejection } from "../kernel/command.ts";
 import { text } from "../kernel/fields.ts";
@@ -15,7 +15,10 @@ import { isListed, roleChoices } from "./filter.ts";
 import { NodeAnswer, showNode } from "./node.ts";
 
 export const NodesAnswer = named("Nodes", Schema.Struct({ index: Count, nodes: Schema.Array(NodeAnswer), ...nextPage }));
-export const DrainRequest = named("DrainRequest", Schema.Struct({ reason: Schema.optionalKey(text(512)) }));
+export const DrainRequest = named(
+  "DrainRequest",
+  Schema.Struct({ reason: Schema.optionalKey(text(512)), deadlineMs: Schema.optionalKey(DrainDeadlineMs) }),
+);
 export const ShutdownRequest = named(
   "ShutdownRequest",
   Schema.Struct({ force: Schema.optionalKey(Schema.Boolean), reason: Schema.optionalKey(text(512)) }),
@@ -68,13 +71,15 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
     path: "/v1/nodes/{name}/drain",
     roles: ["operator"],
     summary: "Take a node off duty",
-    description: "`quorum_at_risk` unless a quorum stays on duty without it.",
+    description: "`quorum_at_risk` unless a quorum stays on duty without it. What still runs after `deadlineMs` is stopped.",
     params,
     payload: DrainRequest,
     success: Written,
     readFirst: true,
     command: (world, { params: { name }, payload }) =>
-      (isOnlyAgent(world, name) ? DrainAgent : DrainNode).unparsed(name, payload),
+      payload.deadlineMs === undefined
+        ? (isOnlyAgent(world, name) ? DrainAgent : DrainNode).unparsed(name, payload)
+        : DrainWithin.unparsed(name, { ...payload, deadlineMs: payload.deadlineMs }),
   }),
   undrain: route({
     method: "POST",

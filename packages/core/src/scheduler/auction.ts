@@ -5,6 +5,7 @@ import { bidOrder, keepBest } from "../auction/rank.ts";
 import { Tallies, type Reason } from "../auction/reasons.ts";
 import { bidVersion, plus, type Reservation } from "../bid/protocol.ts";
 import { scoreOf } from "../bid/score.ts";
+import { theCluster } from "../cluster/state.ts";
 import { currentGeneration } from "../generation/state.ts";
 import { PlacementMade } from "../placement/events.ts";
 import { placementId, type Placement } from "../placement/state.ts";
@@ -12,6 +13,7 @@ import type { Pool } from "../pool/events.ts";
 import { rulesOf } from "../pool/state.ts";
 import { tenants } from "../tenant/state.ts";
 import { needsIn } from "../secret/needs.ts";
+import { isSingleton } from "../workload-spec/lease.ts";
 import { levelOfTemplate } from "../workload-spec/level.ts";
 import { portKey } from "../workload-spec/needs.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
@@ -184,6 +186,9 @@ export class WorkloadAuction {
     const [{ revision, run, dueAt }, { serial, refusals }, { tenant, type }] = [this.#workload.row, vacancy, this.#spec];
     const vlan = tenant === undefined ? null : (this.#batch.world.get(tenants, tenant)?.row.vlan ?? null);
     const generation = currentGeneration(this.#batch.world)?.generation ?? 1;
+    // An older member would not tell the node that the job needs its lease.
+    const singleton =
+      (theCluster(this.#batch.world)?.row.featureLevel ?? 1) < 6 ? this.#spec.template.singleton : isSingleton(this.#spec);
     const lost = this.#lostOf(vacancy);
     if (lost !== undefined) this.#batch.stop(lost, { reason: "replaced" });
     for (const event of claimEvents(this.#batch.world, this.#claimantOf(vacancy), node)) this.#batch.add(event);
@@ -199,8 +204,8 @@ export class WorkloadAuction {
         reservation: this.#reservation,
         ...(generation > 1 && { generation }),
         ...(this.#ports.length > 0 && { ports: this.#ports }),
-        ...(isExclusive(this.#spec) && { exclusive: true }),
-        ...(this.#spec.template.singleton && { singleton: true }),
+        ...((singleton || isExclusive(this.#spec)) && { exclusive: true }),
+        ...(singleton && { singleton }),
         ...(this.#spec.template.stay === true && { stay: true }),
         ...(levelOfTemplate(this.#spec.template) > 3 && { level: levelOfTemplate(this.#spec.template) }),
         ...(refusals > 0 && { refusals }),

@@ -2,6 +2,7 @@
 import { agents } from "../agent/state.ts";
 import type { Stored, World } from "../kernel/world.ts";
 import { isActive, isServing, placements, type Placement } from "../placement/state.ts";
+import { runsOnce } from "../workload-spec/lease.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
 import type { WorkloadRow } from "../workload/state.ts";
 import { candidateOf, mismatch, presenceOf } from "./eligibility.ts";
@@ -30,7 +31,7 @@ export function instancesOf(world: World, { id, row }: Workload): readonly Insta
   );
   return [...new Set([...slots, ...bySlot.keys()])].map((slot) => {
     const all = bySlot.get(slot)?.toSorted((a, b) => b.row.serial - a.row.serial) ?? [];
-    const finished = all[0] !== undefined && hasFinished(all[0], row.run) ? all[0] : undefined;
+    const finished = all[0] !== undefined && (hasFinished(all[0], row.run) || isCutShort(all[0], row)) ? all[0] : undefined;
     return { slot, inSpec: slots.has(slot), placements: all, active: all.filter((each) => isActive(each.row)), finished };
   });
 }
@@ -43,6 +44,15 @@ export const isExclusive = ({ type, template }: WorkloadSpec): boolean =>
 
 const hasFinished = ({ row: { ended, stop, retired, report } }: Placement, run: number): boolean =>
   (ended === "succeeded" || (ended === "failed" && stop === null)) && !retired && report?.state.run === run;
+
+/** By a fence, its node's removal, or a drain's deadline. It may have done its work, so a job that runs once does not begin again. */
+const isCutShort = ({ row: { ended, stop, retired, run, report } }: Placement, { spec, run: current }: WorkloadRow): boolean =>
+  runsOnce(spec) &&
+  spec.template.restart.when === "never" &&
+  (ended === "fenced" || ended === "abandoned" || (ended === "stopped" && report?.state.exit !== null)) &&
+  stop === null &&
+  !retired &&
+  run === current;
 
 /** A node that cannot take work keeps the daemon that it has: while it is silent, and while it drains until only daemons are left. */
 function daemonSlots(

@@ -18,7 +18,7 @@ export function advanceRun({ id, row }: Workload, instances: readonly Instance[]
     const ends = instances.filter(({ inSpec }) => inSpec).map(({ finished }) => finished?.row.ended);
     return ends.includes(undefined)
       ? []
-      : [WorkloadRunEnded.of(id, { outcome: ends.includes("failed") ? "failed" : "succeeded" })];
+      : [WorkloadRunEnded.of(id, { outcome: ends.every((end) => end === "succeeded") ? "succeeded" : "failed" })];
   }
   if (schedule === undefined || (nextRunAt !== null && now < nextRunAt)) return [];
   const next = nextDueTime(schedule, nextRunAt === null ? row.since : Math.max(nextRunAt, now - backlogMs));

@@ -152,7 +152,7 @@ function stateOf(world: World, { row }: Workload, { instances, events, vacancies
   if (!wantsInstances(row)) return row.spec.schedule === undefined && row.outcome !== null ? row.outcome : "scheduled";
   const states = instances.flatMap(({ inSpec, active: [current], finished }) => {
     if (!inSpec) return [];
-    if (finished !== undefined) return finished.row.ended;
+    if (finished !== undefined) return finished.row.ended === "succeeded" ? "succeeded" : "failed";
     if (current === undefined || current.row.run !== row.run) return "starting";
     if (isReady(world, current)) return "running";
     return ["restarting", "unknown"].includes(phaseOf(world, current.row)) ? "degraded" : "starting";

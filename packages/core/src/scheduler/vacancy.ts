@@ -7,6 +7,7 @@ import { isTiedByData } from "../placement/decide.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
 import { restoreOf } from "../volume-job/state.ts";
 import { volumes, volumesOf, type Volume } from "../volume/state.ts";
+import { isSingleton } from "../workload-spec/lease.ts";
 import { isShared, stemsOf, storageKey, volumeIdOf } from "../workload-spec/storage.ts";
 import type { Constraints, WorkloadSpec } from "../workload-spec/spec.ts";
 import { candidateOf, ineligibility, presenceOf } from "./eligibility.ts";
@@ -52,7 +53,7 @@ export function vacancyOf(
   if (holder !== undefined) return presenceOf(world, holder) === "present" ? null : heldBy(world, name, holder);
   const [last] = placements;
   if (last?.row.ended === null && last.row.stop !== null && presenceOf(world, last.row) === "present") return null;
-  const stray = spec.template.singleton ? strayNode(world, name, spec.template.stay) : undefined;
+  const stray = isSingleton(spec) ? strayNode(world, name, spec.template.stay) : undefined;
   if (stray !== undefined) return { reason: "stray", detail: unprovenText(world, name, stray) };
 
   const stems = spec.template.volumes.length === 0 ? [] : stemsOf(id, slot, spec.template.volumes);

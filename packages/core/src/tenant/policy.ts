@@ -32,6 +32,10 @@ export const execRefusal = (world: World, caller: Pick<Identity, "name">, placem
     return template === undefined ? ["an instance that has ended"] : isolationFaults(policy, template);
   });
 
+/** The same for a volume at rest. */
+export const isolationRefusal = (world: World, caller: Pick<Identity, "name">, template: Template): Rejection | null =>
+  refusal(world, caller, (policy) => isolationFaults(policy, template));
+
 const isolationFaults = ({ kinds }: Policy, { kind, mounts, user, volumes }: Template): readonly string[] => [
   ...(kinds.includes(kind) ? [] : [`the kind ${kind}`]),
   ...(mounts.length === 0 ? [] : ["mounts of a node's folders"]),

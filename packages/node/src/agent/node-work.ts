@@ -1,6 +1,7 @@
 /** The supervisor and the bidder on a real machine. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { VolumeAccess } from "@aether/core/access/routes";
 import type { Telemetry } from "@aether/core/agent/telemetry";
 import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/bid/protocol";
 import { answerOf } from "@aether/core/bid/score";
@@ -23,6 +24,7 @@ import { secretsIn } from "./resources/secrets.ts";
 import type { FetchSecrets } from "./resources/fetch-secrets.ts";
 import { TaskSecrets } from "./resources/task-secrets.ts";
 import { TaskStore } from "./resources/task-store.ts";
+import { execInVolume } from "./resources/volume-exec.ts";
 import { lostPromotions } from "./runtime/disks/promotion-note.ts";
 import { Runtimes } from "./runtime/list.ts";
 import { fillCommand } from "./runtime/references.ts";
@@ -203,6 +205,10 @@ export class NodeWork implements Work {
     if (!record?.task || !isLaunched(record)) throw new Error("the instance does not run at the moment");
     const inputs = { environment: await this.#resources.environmentOf(record.task), files: [], userData: undefined };
     return (await this.#runtimes.of(record.task)).exec(record.task, inputs, request);
+  }
+
+  execInVolume(volume: VolumeAccess, command: readonly string[]): Promise<Execution> {
+    return execInVolume({ node: this.#o.node, runtimes: this.#runtimes, view: () => this.#view }, volume, command);
   }
 
   async checkDiskUse(): Promise<void> {

@@ -1,6 +1,7 @@
 /** A member's side of streams: it checks a request, reaches the agent, records the access, and passes frames (docs/internals/streams.md). */
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { locateAtRest, type AtRest } from "@aether/core/access/at-rest";
 import { orderOf, recordOf } from "@aether/core/access/order";
 import { accessRoutes, type AccessRequest, type LogsRequest, type StreamOrder } from "@aether/core/access/routes";
 import { agents, standingOf } from "@aether/core/agent/state";
@@ -66,14 +67,9 @@ export class StreamService {
   ): Promise<Rejection | null> {
     const read = await this.#p.gateway.barrier(barrierMs);
     if (typeof read !== "number") return read;
-    const { placement } = request;
-    const { world } = this.#p.store;
-    const row = world.get(placements, placement)?.row;
-    if (row?.workload !== workload || !sees({ name: by }, row.tenant))
-      return reject("not_found", `${workload} has no placement ${placement}`, "aether workload list");
-    const refusal = request.t === "logs" ? null : execRefusal(world, { name: by }, row);
-    if (refusal !== null) return refusal;
-    const { node } = row;
+    const target = this.#targetOf(by, workload, request);
+    if ("rejected" in target) return target;
+    const { node } = target;
     const agent = await this.find(node);
     if (agent === null) return reject("not_ready", `its node ${node} does not answer`, `aether node show ${node}`);
     const begin = (order: StreamOrder): Promise<number | null> => {
@@ -84,12 +80,31 @@ export class StreamService {
     try {
       if (request.t === "logs") return await begin(request).then(() => null);
       const session = randomBytes(6).toString("hex");
+      const atRest = "access" in target && request.t !== "exec";
+      const order = atRest
+        ? { ...orderOf({ ...request, path: target.path }, session), volume: target.access }
+        : orderOf(request, session);
+      const placement = atRest ? target.access.id : request.placement;
       return await this.#log.around(workload, { ...recordOf(request), by, address, node, placement, session }, () =>
-        begin(orderOf(request, session)),
+        begin(order),
       );
     } finally {
       agent.close();
     }
+  }
+
+  #targetOf(
+    name: string,
+    workload: string,
+    request: LogsRequest | AccessRequest,
+  ): AtRest | { readonly node: string } | Rejection {
+    const { world } = this.#p.store;
+    if ((request.t === "download" || request.t === "upload") && request.atRest === true)
+      return locateAtRest(world, { name }, workload, request);
+    const row = world.get(placements, request.placement)?.row;
+    if (row?.workload !== workload || !sees({ name }, row.tenant))
+      return reject("not_found", `${workload} has no placement ${request.placement}`, "aether workload list");
+    return (request.t === "logs" ? null : execRefusal(world, { name }, row)) ?? { node: row.node };
   }
 
   /** A websocket to an agent whose session is at this member. */

@@ -1,5 +1,5 @@
 /** The agent's side of streams: it dials when a member asks, and carries out the one order that comes. */
-import type { LogsRequest, StreamOrder } from "@aether/core/access/routes";
+import type { LogsRequest, StreamOrder, VolumeAccess } from "@aether/core/access/routes";
 import { reject } from "@aether/core/kernel/command";
 import type { CopyOrder } from "@aether/core/volume/order";
 import type { WebSocket } from "ws";
@@ -11,6 +11,7 @@ import { channels, StreamEnd } from "./stream-end.ts";
 export interface Placements {
   logFile(placement: string): string | undefined;
   exec(placement: string, request: ExecRequest): Promise<Execution>;
+  execInVolume?(volume: VolumeAccess, command: readonly string[]): Promise<Execution>;
   copyVolume(end: StreamEnd, order: CopyOrder): Promise<void>;
 }
 
@@ -49,7 +50,13 @@ export class AgentStreams {
     if (this.#open.size > streamsMax)
       return endWithFault(ws, reject("too_many", `its node has ${streamsMax} open streams`, "close some"));
     const end = new StreamEnd(ws);
-    if (order.t === "exec") await attach(end, await this.#placements.exec(order.placement, order), order.graceMs);
+    if (order.t === "exec")
+      await attach(
+        end,
+        (await (order.volume && this.#placements.execInVolume?.(order.volume, order.command))) ??
+          (await this.#placements.exec(order.placement, order)),
+        order.graceMs,
+      );
     else {
       const file = this.#placements.logFile(order.placement);
       if (file === undefined) return endWithFault(ws, reject("not_found", "its node has no log of it"));
