@@ -37,6 +37,7 @@ class Malformed extends Error {
 
 /** Reads one file after another. A later value wins, and may use the earlier ones. No fault quotes a value. */
 export class EnvFiles {
+  readonly warnings = new Set<string>();
   readonly #values = new Map<string, string>();
   readonly #env: ReferenceSources["env"];
 
@@ -109,9 +110,9 @@ export class EnvFiles {
         const name = bare ?? braced ?? "";
         const value = this.#inherited(name) ?? this.#values.get(name);
         const isSet = value !== undefined && (colon !== ":" || value !== "");
-        // Compose warns and takes it as empty, which cuts a password with a $ short.
+        // The variable is not named: it may be the rest of a password with a $.
         if (!isSet && operator === undefined)
-          throw new Malformed(`${owner} uses a variable that is not set`, `set it, write \${NAME:-DEFAULT}, ${literally}`);
+          this.warnings.add(`${owner} uses a variable that is not set, which counts as empty; set it, ${literally}`);
         if (!isSet && operator === "?")
           throw new Malformed(`${owner} needs the variable ${name}`, text.slice(from, end) || "set it");
         const usesWord = operator === (isSet ? "+" : "-");

@@ -75,7 +75,8 @@ function readWithReferences(tree: Record<string, unknown>, around: Surroundings)
   const file = reader === plain ? plainFile : reader.read(tree);
   for (const { path, inner } of plain.candidates) {
     const fault = references.has(inner) ? undefined : misspelling(template, inner, references.size > 0);
-    if (fault !== undefined) reader.fault(path, fault.message, fault.hint);
+    if (fault?.isDoubtful === false) reader.fault(path, fault.message, fault.hint);
+    else if (fault !== undefined) reader.notes.push(`${fault.message}, and stays as text; ${fault.hint}`);
   }
   return { reader, file };
 }

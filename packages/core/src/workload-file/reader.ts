@@ -157,6 +157,7 @@ export class Reader {
       const fault = files.read(text);
       if (fault !== undefined) return this.fault(path, `${source}, line ${fault.line}: ${fault.message}`, fault.hint);
     }
+    this.notes.push(...[...files.warnings].map((warning) => `env_file: ${warning}`));
     const variables = Object.entries(files.variables).filter(([name]) => !Object.hasOwn(overridden, name));
     return this.#value(Object.fromEntries(variables), topKeys.environment, path) as WorkloadFile["environment"];
   }

@@ -53,6 +53,14 @@ describe("references to the instance", () => {
   });
 });
 
+it.each([
+  ['command = ["a", "${services:db}"]', /^\$\{services:db\} .* stays as text; add uses = \["db"\]/],
+  ['command = "a"\nenv_file = ".env"', /^env_file: A uses a variable that is not set, which counts as empty(?!.*hush)/],
+])("warns of %j", (text, warning) => {
+  const parsed = parseWorkloadFile(text, { env: {}, isFile: () => true, readText: () => "A=pa$hush" }, "web");
+  expect(parsed).toMatchObject({ ok: { warnings: [expect.stringMatching(warning)] } });
+});
+
 describe("env_file", () => {
   const read = (text: string) => parse('command = "a"\nenv_file = ".env"\nports = [{}]', { ".env": text }).template.environment;
 
@@ -61,6 +69,7 @@ describe("env_file", () => {
     ["  export A = b c  \n\n# A=d", "b c"],
     ["A: b", "b"],
     ["A=", ""],
+    ["A=b${NO}c$NO", "bc"],
     ["A=b # note", "b"],
     ["A=b#c=d", "b#c=d"],
     ['A="b # c" # note', "b # c"],
@@ -85,7 +94,6 @@ describe("env_file", () => {
     ["A=1\nmy-name=hush", ".env, line 2: this is no NAME=VALUE"],
     ['A="hush', "the quote of A does not end"],
     ["A='hush'hush", "text follows the closing quote"],
-    ["A=pa$hush", "put the value in single quotes"],
     ["A=${NO:?give it}", "A needs the variable NO; give it"],
     ["A=${hush", "malformed"],
     [`A=hush\n${"A=$A$A\n".repeat(40)}`, "more than 32768"],
