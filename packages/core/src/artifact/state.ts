@@ -37,7 +37,7 @@ export function tagsFor(caller: Identity, row: Pick<ArtifactRow, "tags"> | undef
   return tags.flatMap((tag) => (tenantOf(tag) === tenant ? { ...tag, name: tag.name.slice(0, -tenant.length - 1) } : []));
 }
 
-/** The workloads and services that name it, removed ones too. Their tables are given by name: their folders import this one. */
+/** The workloads, services and queued deployments that name it, removed ones too. Their tables are given by name: their folders import this one. */
 export const usersOf = (world: World, digest: string, caller?: Identity): readonly string[] =>
   [
     ...world
@@ -46,6 +46,9 @@ export const usersOf = (world: World, digest: string, caller?: Identity): readon
     ...world
       .by<{ readonly tenant: string | null }>("app-service", "artifact", digest)
       .map(({ id, row }) => [id, row.tenant] as const),
+    ...world
+      .by<{ readonly release: { readonly spec: WorkloadSpec } }>("deployment", "artifact", digest)
+      .map(({ id, row }) => [id, row.release.spec.tenant] as const),
   ].flatMap(([id, tenant]) => (caller === undefined || sees(caller, tenant) ? id : []));
 
 /** A profile or a machine's plan that installs it, in words. */

@@ -4,6 +4,7 @@ import type { Stored, Table, World } from "../kernel/world.ts";
 import { serviceOf } from "../release/release.ts";
 import type { Step } from "../release/rollout.ts";
 import type { TrafficReading } from "../routing/traffic.ts";
+import { artifactsOf } from "../workload-spec/artifacts.ts";
 import { DeploymentAdvanced, reasonCharsMax, type DeploymentEvent, type DeploymentRequested } from "./events.ts";
 import type { Judgement } from "./judge.ts";
 import { allows, isFinal, type State, type Trigger, type WaitReason } from "./transitions.ts";
@@ -51,9 +52,11 @@ export type Deployment = Stored<DeploymentRow>;
 
 const timelineKept = 100;
 
-export const deployments: Table<DeploymentRow, "service" | "open" | "measured" | "state"> = {
+export const deployments: Table<DeploymentRow, "artifact" | "service" | "open" | "measured" | "state"> = {
   name: "deployment",
   indexes: {
+    // It has no workload yet, and may wait long for a job.
+    artifact: ({ state, release }) => (state === "queued" ? artifactsOf(release.spec.template).map(({ digest }) => digest) : []),
     service: (_row, id) => [serviceOf(id)],
     open: (row, id) => (isFinal(row.state) ? [] : [serviceOf(id)]),
     state: ({ state }) => [state],

@@ -1,6 +1,9 @@
 /** The jobs of a blueprint: before a release, and on a schedule. */
 import { describe, expect, it } from "vitest";
 import { services } from "@aether/core/application/state";
+import { isInUse } from "@aether/core/artifact/state";
+import { DeploymentRequested } from "@aether/core/deployment/events";
+import { releaseOf as sampleRelease, rolloutOf } from "@aether/core/release/testing/releases";
 import { planRestore } from "@aether/core/backup/plan";
 import { registry } from "@aether/core/registry";
 import { specOf } from "@aether/core/workload-spec/testing/specs";
@@ -76,6 +79,20 @@ describe("a job before a release", () => {
     await site.order("RevertService", "web");
     await site.pass(12_000);
     expect([site.running(), starts(site, "migrate")]).toEqual(["web-r3 ×4", 2]);
+  });
+
+  it("keeps the artifact of the release that waits for it in use", async () => {
+    const [site, digest] = [await runningShop(), `sha256:${"a".repeat(64)}`];
+    const spec = specOf({}, { artifact: { digest, name: "web.jar" } });
+    site.apply([
+      DeploymentRequested.of("web.2", {
+        cause: "deploy",
+        release: { ...sampleRelease(2), spec },
+        rollout: rolloutOf(),
+        together: [],
+      }),
+    ]);
+    expect(isInUse(site.world, digest)).toBe(true);
   });
 
   it("runs in the order of the blueprint", async () => {

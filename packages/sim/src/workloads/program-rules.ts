@@ -22,7 +22,7 @@ export class ProgramRules {
 
   committed(event: WorkEvent): void {
     const { id } = event;
-    if (event.type === "PlacementFenced") this.#fenced.add(id);
+    if (event.type === "PlacementFenced" || event.type === "PlacementAbandoned") this.#fenced.add(id);
     if (event.type !== "PlacementReported") return;
     const { phase } = event.state;
     this.#scene.count(`phase.${phase}`);
