@@ -67,7 +67,7 @@ function bash(): string {
       ...command.args.map((argument) => candidates(argument.completion)),
     ].join(" ");
     const files = command.args.some(({ completion }) => completion === "file") ? `; ${offerFiles}` : "";
-    return `    ${JSON.stringify(command.path.join(" "))}) words="${flags.join(" ")} ${args}"${files} ;;`;
+    return `    ${JSON.stringify(command.path.join(" "))}) flags="${flags.join(" ")}" words="${args}"${files} ;;`;
   });
   const values = valueFlags().map((flag) => {
     const after = flag.completion === "thing" ? `${noSpaceAfterSlash}; ` : "";
@@ -87,7 +87,7 @@ function bash(): string {
   const nested = complete.filter((line) => complete.includes(line.replace(/ \S+$/, '"')) && line.includes(" "));
   return `# aether completion for bash: source <(aether completion bash)
 _aether() {
-  local word="\${COMP_WORDS[COMP_CWORD]}" before="\${COMP_WORDS[COMP_CWORD-1]}" typed="" words="" part value=""
+  local word="\${COMP_WORDS[COMP_CWORD]}" before="\${COMP_WORDS[COMP_CWORD-1]}" typed="" flags="" words="" part value=""
   for part in "\${COMP_WORDS[@]:1:$((COMP_CWORD-1))}"; do
     if [ -n "$value" ]; then value=""; continue; fi
     case "$part" in
@@ -110,6 +110,7 @@ ${values.join("\n")}
 ${[...last, ...next].join("\n")}
   esac
   COMPREPLY=($(compgen -W "$words" -- "$word"))
+  [ "\${#COMPREPLY[@]}" -gt 0 ] || COMPREPLY=($(compgen -W "$flags" -- "$word"))
   ${noSpaceAfterSlash}
 }
 complete -F _aether aether

@@ -20,16 +20,21 @@ export function targetOf(call: Invocation, word = call.arg("workload")): { name:
   return { name: word.slice(0, dot), given: word };
 }
 
-/** A service's name means its stable release, or its first one. */
+/** A service's name means its stable release, or its first one, also if that has failed. */
 export async function readTarget(api: Api, name: string, shell: Shell): Promise<WorkloadShown> {
   try {
     return await readWorkload(api, name);
   } catch (error) {
     if (!(error instanceof Failure) || error.code !== exit.notFound) throw error;
-    const [side, other] = (await orNull(api.call<ServiceShown>("GET", apiPaths.applications.get(name))))?.sides ?? [];
-    if (side === undefined) throw error;
-    if (other !== undefined) shell.err(`this is ${side.workload}; the candidate is ${other.workload}\n`);
-    return readWorkload(api, side.workload);
+    const service = await orNull(api.call<ServiceShown>("GET", apiPaths.applications.get(name)));
+    const [[side, other], last] = [service?.sides ?? [], service?.deployment];
+    const meant = (side ?? last)?.workload;
+    const workload = meant === undefined ? null : await orNull(readWorkload(api, meant));
+    if (workload === null) throw error;
+    if (other !== undefined) shell.err(`this is ${meant}; the candidate is ${other.workload}\n`);
+    else if (last?.state === "rolled-back")
+      shell.err(`this is ${meant}${last.workload === meant ? ", which" : `; ${last.workload}`} was rolled back\n`);
+    return workload;
   }
 }
 

@@ -19,7 +19,7 @@ export interface ShownThing {
 }
 
 /** The part of a plan that is shown. `things` may hold only the first of them. */
-export interface ShownPlan extends Pick<RestorePlan, "disrupted" | "missingVolumes" | "missingArtifacts"> {
+export interface ShownPlan extends Pick<RestorePlan, "disrupted" | "deployments" | "missingVolumes" | "missingArtifacts"> {
   readonly created: number;
   readonly changed: number;
   readonly removed: number;
@@ -57,8 +57,13 @@ const effects = {
   moved: "leaves the nodes that no longer match",
 };
 
-function warningsOf({ disrupted = [], missingVolumes = [], missingArtifacts = [] }: ShownPlan, paint: Paint): readonly string[] {
+function warningsOf(plan: ShownPlan, paint: Paint): readonly string[] {
+  const { disrupted = [], deployments = [], missingVolumes = [], missingArtifacts = [] } = plan;
   const lists = [
+    deployments.flatMap(({ service, rolledBack, returnsTo }) => [
+      ...(rolledBack === null ? [] : [`deployment ${rolledBack} is rolled back`]),
+      ...(returnsTo === null ? [] : [`service ${service} returns to ${printable(returnsTo)} by a deployment`]),
+    ]),
     disrupted.map(({ name, effect }) => `workload ${name} ${effects[effect]}`),
     missingVolumes.map((id) => `volume ${id}: a backup holds no data, and its instance waits without it`),
     missingArtifacts.map(({ digest, file }) => `artifact ${shortDigest(digest)} (${printable(file)}) is on no member`),
@@ -104,14 +109,31 @@ function lineOf(thing: ShownThing, room: number, paint: Paint): string {
 }
 
 /** `value 0.9 → 0.8, description "" → "why"`; of something new only what it becomes. */
-function fieldsText({ kind, fields }: ShownThing): string {
-  const flat = kind === "created" ? fields.flatMap(({ field, to }) => inner(field, to)) : fields;
+function fieldsText({ noun, kind, fields }: ShownThing): string {
+  const all = kind === "created" ? fields.flatMap(({ field, to }) => inner(field, to)) : fields;
+  const flat = noun === "app-service" ? releaseFirst(all) : all;
   const shown = flat.slice(0, fieldsMax).map(({ field, from, to }) => {
     const name = field === "" ? "" : `${printable(field)} `;
     return kind === "created" ? `${name}${valueText(to)}` : `${name}${valueText(from)} → ${valueText(to)}`;
   });
   const hidden = flat.length - shown.length;
   return [...shown, ...(hidden === 0 ? [] : [`… ${counted(hidden, "more field")}`])].join(", ");
+}
+
+/** Another release is told by its version, or else by its number: all that differs inside it follows from that. */
+function releaseFirst(fields: readonly ShownField[]): readonly ShownField[] {
+  const named = (name: string) => fields.find(({ field }) => field === name);
+  const nameIn = (release: unknown): unknown => {
+    const { version, number } = Object(release) as { readonly version?: unknown; readonly number?: unknown };
+    return version || number;
+  };
+  const whole = named("release");
+  const change = whole
+    ? { from: nameIn(whole.from), to: nameIn(whole.to) }
+    : (named("release.version") ?? named("release.number"));
+  if (change === undefined) return fields;
+  const others = fields.filter(({ field, from, to }) => !/^release\b/.test(field) && typeof (from ?? to) !== "object");
+  return [{ ...change, field: "release" }, ...others];
 }
 
 /** A new thing comes as one value with its fields inside; texts that are empty are not worth a word. */

@@ -58,7 +58,7 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
     await confirm(shell, `this changes ${counted(countOf(plan), "thing")}`, call.switched("yes"));
     try {
       const done = await apply(call, shell, connection, source, plan);
-      shell.out(json ? `${JSON.stringify(done)}\n` : doneText(done, call));
+      shell.out(json ? `${JSON.stringify(done)}\n` : doneText(done, plan, call));
       shell.err(await askForUnreadable(connection.api));
       return exit.done;
     } catch (error) {
@@ -96,11 +96,15 @@ function headOf({ source }: RestorePlan): string {
   return `back to index ${source.index}, ${momentText(source.at)} (${humanDuration(Math.max(0, Date.now() - source.at))} ago), from ${of}:\n`;
 }
 
-function doneText(done: RestoreAnswer, call: Invocation): string {
+function doneText(done: RestoreAnswer, { deployments = [] }: RestorePlan, call: Invocation): string {
   const kept = done.kept.length === 0 ? "" : `, ${done.kept.length} kept`;
   const same = call.text("context") === undefined ? "" : ` --context ${call.text("context")}`;
+  const going = deployments.map(
+    ({ service }) => `${service} is not back yet; to follow its deployment: aether deploy status ${service} --watch${same}\n`,
+  );
   return (
     `restored ${counted(done.things, "thing")} at index ${done.index}${kept}\n` +
+    going.join("") +
     `undo: aether backup restore --at-index ${done.before}${same}\n`
   );
 }

@@ -8,7 +8,7 @@ import { readContexts } from "../context/contexts.ts";
 import { allItems, listItems, type ListRoute } from "../context/list-items.ts";
 import { listedKind } from "../fleet-file/commands.ts";
 import { nodesRoute } from "../node/roster.ts";
-import { workloadsRoute } from "../placement/read.ts";
+import { orNull, workloadsRoute } from "../placement/read.ts";
 import { volumesRoute } from "../placement/volumes.ts";
 import { settingsRoute } from "../settings/setting.ts";
 import type { Invocation, Run } from "../shell/command.ts";
@@ -44,10 +44,7 @@ async function namesOf(kind: string, typed: string, call: Invocation, shell: She
       const query = { ...options, prefix: typed, stale: true, where: { role: kind === "node" ? "all" : kind } };
       return (await allItems(connection.api, nodesRoute, query)).items.map(({ name }) => name);
     }
-    if (kind === "workload") {
-      const query = { ...options, prefix: typed, stale: true, where: { removed: "true" } };
-      return (await allItems(connection.api, workloadsRoute, query)).items.map(({ name }) => name);
-    }
+    if (kind === "workload") return await workloadNames(connection.api, typed);
     if (kind === "secret") {
       type Listed = { readonly secrets: readonly { readonly name: string }[] };
       const { secrets } = await connection.api.call<Listed>("GET", `${apiPaths.secrets.list}?consistency=stale`, options);
@@ -63,6 +60,18 @@ async function namesOf(kind: string, typed: string, call: Invocation, shell: She
   } finally {
     connection.close();
   }
+}
+
+/** Services stand for their releases. Of those, the removed ones are left out; other removed workloads can be recovered. */
+async function workloadNames(api: Api, typed: string): Promise<readonly string[]> {
+  const query = { timeoutMs: answerMs, stale: true };
+  const { readServices } = await import("../deploy/targets.ts");
+  const [{ items }, services] = await Promise.all([
+    allItems(api, workloadsRoute, { ...query, prefix: typed, where: { removed: "true" } }),
+    orNull(readServices(api, { ...query, prefix: typed })),
+  ]);
+  const current = items.filter(({ name, state }) => state !== "removed" || !/-r\d+$/.test(name));
+  return [...new Set([...(services ?? []), ...current].map(({ name }) => name))].toSorted();
 }
 
 /** NOUN/ID: every noun, and after the slash the ids of those that can be listed. */

@@ -5,11 +5,15 @@ import type { Shell } from "../shell/shell.ts";
 import { isOutage } from "./https-api.ts";
 
 /** Until Ctrl-C; a long list less often. Only the first read may fail for an outage. */
-export async function* poll<A>(shell: Shell, read: () => Promise<A>): AsyncGenerator<{ readonly now: A; readonly before?: A }> {
+export async function* poll<A>(
+  shell: Shell,
+  read: () => Promise<A>,
+  everyMs = 500,
+): AsyncGenerator<{ readonly now: A; readonly before?: A }> {
   let before = await read();
   yield { now: before };
   for (let isDown = false; ;) {
-    await Promise.all([shell.drained(), sleep(500 + (Array.isArray(before) ? before.length : 0))]);
+    await Promise.all([shell.drained(), sleep(everyMs + (Array.isArray(before) ? before.length : 0))]);
     try {
       const now = await read();
       yield { now, before };

@@ -1,6 +1,6 @@
 /** Follows deployments until they rest or end, and says what came of them. */
-import type { DeploymentShown } from "@aether/core/application/shapes";
-import { isFinal } from "@aether/core/deployment/transitions";
+import type { DeploymentShown, DeploymentSummary } from "@aether/core/application/shapes";
+import { isFinal, states } from "@aether/core/deployment/transitions";
 import type { Connection } from "../context/connection.ts";
 import { isOutage } from "../context/https-api.ts";
 import { orNull, readWorkload } from "../placement/read.ts";
@@ -55,6 +55,7 @@ export async function followUntil<A>(
 async function followDeployments(following: Following, ids: readonly string[], goal: Goal): Promise<readonly DeploymentShown[]> {
   const read = () => Promise.all(ids.map((id) => readDeployment(following.connection.api, id)));
   if (following.call.switched("detach")) return await read();
+  const newest = progressLines(following.shell.errIsTerminal);
   const stuckPolls = new Map<string, number>();
   // A deployment has deadlines of its own.
   return await followUntil(
@@ -76,9 +77,25 @@ async function followDeployments(following: Following, ids: readonly string[], g
         goal === "rest" &&
         all.some(isResting) &&
         all.every((one) => isResting(one) || ["holding", "completed"].includes(one.state));
-      return isOver || rests ? { ready: all } : { waiting: all.map((one) => `${one.id} ${stateText(one)}`).join("; ") };
+      return isOver || rests ? { ready: all } : { waiting: newest(all, tell) };
     },
   );
+}
+
+/** Gives the line of one deployment. A terminal shows the one that is furthest behind; a log gets each change once. */
+export function progressLines(isTerminal: boolean): (all: readonly DeploymentSummary[], tell: (line: string) => void) => string {
+  let [told, last] = [new Set<string>(), ""];
+  const lineOf = (one: DeploymentSummary): string => `${one.id} ${stateText(one)}`;
+  return (all, tell) => {
+    const behind = all.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state));
+    const lines = behind.map(lineOf);
+    if (isTerminal)
+      return `${lines[0]}${all.length > 1 ? ` (${all.filter(({ state }) => isFinal(state)).length} of ${all.length} done)` : ""}`;
+    const changed = all.map(lineOf).filter((line) => !told.has(line));
+    [told, last] = [new Set(lines), changed.pop() ?? last];
+    for (const line of changed) tell(line);
+    return last;
+  };
 }
 
 const isResting = ({ state, since, until }: DeploymentShown): boolean =>

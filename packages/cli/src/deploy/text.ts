@@ -35,7 +35,7 @@ export const stepsText = (steps: readonly Step[]): string =>
     .join(" → ");
 
 /** "is observing 5% (step 1 of 4)". */
-export function stateText({ state, split, step, steps, reason, waitsFor }: DeploymentSummary): string {
+export function stateText({ state, split, step, steps, reason, waitsFor, from }: DeploymentSummary): string {
   const place = steps.length === 1 ? "" : ` (step ${step} of ${steps.length})`;
   const why = reason === "" ? "" : `: ${printable(reason)}`;
   const texts = {
@@ -44,8 +44,8 @@ export function stateText({ state, split, step, steps, reason, waitsFor }: Deplo
     shifting: `is shifting to ${percent(split)}${place}`,
     observing: `is observing ${percent(split)}${place}`,
     waiting: waitsFor === "paused" ? `is ${printable(reason)}, at ${percent(split)}` : `is waiting at ${percent(split)}${why}`,
-    holding: "has 100%; the old instances still run",
-    draining: "has 100%; the old instances drain",
+    holding: from === null ? "has 100%" : "has 100%; the old instances still run",
+    draining: from === null ? "has 100%" : "has 100%; the old instances drain",
     "rolling-back": `is rolling back${why}`,
     completed: "is complete",
     "rolled-back": `was rolled back${why}`,

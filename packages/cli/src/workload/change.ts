@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/api/client-paths";
+import { readTarget } from "../access/instances.ts";
 import type { Api, Written } from "../context/api.ts";
 import { readWorkload } from "../placement/read.ts";
 import type { Run } from "../shell/command.ts";
@@ -13,7 +14,8 @@ type Verb = "stop" | "start" | "restart" | "recover" | "remove";
 /** `aether workload stop|start|restart|recover NAME`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async (connection) => {
-    const [{ api }, name, verb] = [connection, call.arg("workload"), call.command.path[1] as Verb];
+    const [{ api }, given, verb] = [connection, call.arg("workload"), call.command.path[1] as Verb];
+    const name = verb === "restart" ? (await readTarget(api, given, shell)).name : given;
     const written = await askWorkload(api, name, verb);
     if (verb === "start" || verb === "restart") await followStart(connection, name, written, call, shell);
     else {

@@ -4,6 +4,7 @@ import { allOutputs, detach, tableAndJson, timeout } from "../shell/flags.ts";
 import { stale } from "../shell/stale.ts";
 
 const workload = { name: "workload", about: "its name", completion: "workload" } as const;
+const topKeys = ["cpu", "memory", "disk", "restarts", "name"];
 const following = [detach, timeout("how long to follow without progress (10m; a job: to its end)")];
 
 const verb = (name: string, summary: string): CommandSpec => ({
@@ -40,6 +41,24 @@ export const workloadCommands: readonly CommandSpec[] = [
     load: () => import("./run.ts"),
   },
   {
+    path: ["top"],
+    summary: "Show the CPU, memory, disk and restarts of each instance",
+    about: "CPU is in cores. For the nodes' own load: aether node top.",
+    examples: [
+      { line: "aether top --watch", about: "the busiest first" },
+      { line: "aether top web", about: "one workload or service" },
+      { line: "aether top --node n3 --sort memory", about: "what fills a node" },
+    ],
+    args: [{ ...workload, about: "only this workload or service", optional: true }],
+    flags: [
+      { name: "node", kind: "text", placeholder: "NODE", about: "only the instances there", completion: "node" },
+      { name: "sort", kind: "text", placeholder: "KEY", about: `${topKeys.join(", ")} (cpu)`, completion: topKeys },
+      { name: "watch", short: "w", kind: "switch", about: "refresh every 2 s, until Ctrl-C" },
+    ],
+    outputs: allOutputs,
+    load: () => import("./top.ts"),
+  },
+  {
     path: ["workload", "list"],
     summary: "Show the workloads and their state",
     examples: [
@@ -57,7 +76,7 @@ export const workloadCommands: readonly CommandSpec[] = [
     load: () => import("./list.ts"),
   },
   {
-    ...verb("show", "Show a workload, its instances, and why it waits"),
+    ...verb("show", "Show a workload, what its instances use, and why it waits"),
     flags: [{ name: "watch", short: "w", kind: "switch", about: "keep showing changes" }],
     outputs: allOutputs,
     load: () => import("./show.ts"),
@@ -67,6 +86,7 @@ export const workloadCommands: readonly CommandSpec[] = [
   verb("restart", "Restart the instances in place, or run a scheduled job now"),
   {
     ...verb("remove", "Stop a workload and take it off the list"),
+    args: [{ ...workload, about: "one or more names", many: true }],
     about: "It can be recovered for 7 days, and for as long as it has volumes.",
     flags: [
       { name: "purge", kind: "switch", about: "forget it for good" },

@@ -1,9 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import type { WorkloadShown } from "@aether/core/scheduler/shapes";
 import { bytesText } from "@aether/core/text/bytes-text";
+import { readTarget } from "../access/instances.ts";
+import type { Api } from "../context/api.ts";
 import { poll } from "../context/poll.ts";
-import { readWorkload } from "../placement/read.ts";
+import { orNull, readWorkload } from "../placement/read.ts";
 import { causeText, instanceColumns, reasonsText, statusText } from "../placement/text.ts";
+import { readUsage, usageColumns } from "../placement/usage.ts";
 import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";
@@ -19,14 +22,25 @@ const earlierShown = 3;
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const isRedrawn = call.switched("watch") && shell.outIsTerminal && call.output !== "json";
-    for await (const { now, before } of poll(shell, () => readWorkload(api, call.arg("workload")))) {
-      const text = call.output === "json" ? `${JSON.stringify(now)}\n` : render(now, shell, call.output === "wide");
-      if (isRedrawn) shell.out(clearScreen + text);
-      else if (!isDeepStrictEqual(now, before)) shell.out(before === undefined || call.output === "json" ? text : `\n${text}`);
+    const { name } = await readTarget(api, call.arg("workload"), shell);
+    for await (const { now, before } of poll(shell, () => readWorkload(api, name))) {
+      // Figures change all the time, and are no reason for another block of lines.
+      if (!isRedrawn && isDeepStrictEqual(now, before)) continue;
+      const measured = await withUsage(api, now);
+      const text = call.output === "json" ? `${JSON.stringify(measured)}\n` : render(measured, shell, call.output === "wide");
+      shell.out(isRedrawn ? clearScreen + text : before === undefined || call.output === "json" ? text : `\n${text}`);
       if (!call.switched("watch")) break;
     }
     return exit.done;
   });
+
+/** A cluster of an earlier release has no figures. */
+async function withUsage(api: Api, workload: WorkloadShown) {
+  const runs = workload.instances.some(({ state }) => state === "running");
+  const rows = runs ? await orNull(readUsage(api, { workload: workload.name })) : null;
+  const usages = new Map(rows?.map(({ placement, usage }) => [placement, usage]));
+  return { ...workload, instances: workload.instances.map((one) => ({ ...one, usage: usages.get(one.placement) ?? null })) };
+}
 
 const volumeColumns: readonly Column<WorkloadShown["volumes"][number]>[] = [
   { title: "VOLUME", cell: ({ id, deleting }) => (deleting ? `${id} (being deleted)` : id), long: "cut" },
@@ -37,7 +51,7 @@ const volumeColumns: readonly Column<WorkloadShown["volumes"][number]>[] = [
 
 const overdueText = ", overdue: the run before has not ended";
 
-function render(workload: WorkloadShown, shell: Shell, wide: boolean): string {
+function render(workload: Awaited<ReturnType<typeof withUsage>>, shell: Shell, wide: boolean): string {
   const { name, state, ready, desired, waiting, nextRunAt, instances, earlier, volumes } = workload;
   const unenforced = [...new Set(instances.flatMap((instance) => instance.unenforced))];
   const facts = factLines({
@@ -58,7 +72,20 @@ function render(workload: WorkloadShown, shell: Shell, wide: boolean): string {
   ];
   const table = <Row>(columns: readonly Column<Row>[], rows: readonly Row[]): string =>
     rows.length === 0 ? "" : renderTable(columns, rows, wide, shell.columns);
-  return [facts, table(instanceColumns(shell.paint), instances), table(volumeColumns, volumes), notes.join("")]
+  const usageTable: readonly Column<(typeof instances)[number]>[] = [
+    { title: "USED BY", cell: (one) => one.name, long: "cut" },
+    ...usageColumns,
+  ];
+  return [
+    facts,
+    table(instanceColumns(shell.paint), instances),
+    table(
+      usageTable,
+      instances.filter(({ usage }) => usage !== null),
+    ),
+    table(volumeColumns, volumes),
+    notes.join(""),
+  ]
     .filter((part) => part !== "")
     .join("\n");
 }

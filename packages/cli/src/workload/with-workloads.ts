@@ -8,13 +8,19 @@ import type { Invocation } from "../shell/command.ts";
 import { Failure, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 
-export function withWorkloads<A>(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<A>): Promise<A> {
-  const name = call.args["workload"] ?? call.args["auction"];
+export function withWorkloads<A>(
+  call: Invocation,
+  shell: Shell,
+  use: (connection: Connection) => Promise<A>,
+  name = call.args["workload"] ?? call.args["auction"],
+): Promise<A> {
   if (name !== undefined && !/^\w[\w.-]{0,127}$/.test(name))
     throw usage(`${JSON.stringify(name.slice(0, 60))} is no name of a workload`, "see: aether workload list");
   return withFeature("workloads", call, shell, (connection) =>
     use(connection).catch(async (error: unknown) => {
       if (!(error instanceof Failure) || error.reason !== "not_found" || name === undefined) throw error;
+      // No name is misspelt, and the refusal names the releases.
+      if (error.message.includes(" is a service")) throw error;
       const known = await orNull(allItems(connection.api, workloadsRoute, { limit: 5_000 }));
       const meant = nearest(name.toLowerCase().replace(/\..*/, ""), known?.items.map(workloadsRoute.idOf) ?? []) ?? name;
       throw meant === name ? error : new Failure(error.code, error.message, `did you mean ${meant}?`);

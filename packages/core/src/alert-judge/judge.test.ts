@@ -34,6 +34,12 @@ describe("a threshold", () => {
     ]);
   });
 
+  it("of CPU leads to the instances that use it", () => {
+    const bench = benchOf("a1");
+    bench.wait(minutes(30), { a1: { cpu: 99 } });
+    expect(showFiring(bench.world)).toMatchObject([{ next: { command: "aether top --node a1" } }]);
+  });
+
   it("becomes critical, and comes back through the band of each level", () => {
     const bench = benchOf("a1");
     const after = (percent: number) => (bench.wait(minutes(6), disk(percent)), bench.firing.join());

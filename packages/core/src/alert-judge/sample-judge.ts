@@ -20,7 +20,11 @@ export const staleMs = 60_000;
 /** Of a node, for a rate. */
 const pointsMax = 10;
 
-const nextFor = (node: string) => ({ when: "to see its load", command: `aether node top ${node}` });
+function nextFor(node: string, measure = "") {
+  if (/^(cpu|load)/.test(measure)) return { when: "to see what uses it", command: `aether top --node ${node}` };
+  if (/^(memory|swap)/.test(measure)) return { when: "to see what uses it", command: `aether top --node ${node} --sort memory` };
+  return { when: "to see its load", command: `aether node top ${node}` };
+}
 
 export class SampleJudge extends RuleJudge {
   readonly noun = "agent";
@@ -94,7 +98,7 @@ export class SampleJudge extends RuleJudge {
     if (level === 0) return null;
     const finding = (severity: Severity) => ({
       summary: breachText(this.rule, node, value, limits[severity] ?? limits.critical ?? value),
-      next: nextFor(node),
+      next: nextFor(node, this.rule.kind === "absent" ? undefined : this.rule.measure),
     });
     return { level, finding };
   }

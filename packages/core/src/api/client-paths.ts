@@ -149,6 +149,7 @@ export const apiPaths = {
   workloads: {
     list: "/v1/workloads",
     states: "/v1/workload-states",
+    usage: "/v1/instance-usage",
     get: (name: string) => `/v1/workloads/${encode(name)}`,
     declare: (name: string) => `/v1/workloads/${encode(name)}`,
     stop: (name: string) => `/v1/workloads/${encode(name)}/stop`,

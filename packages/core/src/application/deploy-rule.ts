@@ -23,6 +23,7 @@ import { jsonBytes } from "../workload-spec/rules.ts";
 import { workloads } from "../workload/state.ts";
 import { DeployApplication } from "./commands.ts";
 import { ServiceDeclared, ServiceReleased, ServiceScaled } from "./events.ts";
+import { forgottenLeftovers } from "./history.ts";
 import { admitJobs, changesJobs, jobChangesOf, plannedJob } from "./job-changes.ts";
 import { numbered } from "./plan.ts";
 import { hasSize, sizeAfter, stableSizing } from "./resizing.ts";
@@ -103,6 +104,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
   };
   const events = [
     ...replaced.flatMap((each) => abort(each, "replaced by a newer release")),
+    ...changes.flatMap(({ declared, row }) => (row === undefined ? forgottenLeftovers(world, declared.name) : [])),
     ...changes.flatMap((change) => eventsOf(command, change, changes)),
     ...jobChanges.flatMap((change) => change.events),
   ];

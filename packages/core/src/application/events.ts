@@ -25,7 +25,12 @@ export const ServiceScaled = defineEvent({
 });
 /** It is the stable release from now on. With the number of the stable one, it amends that. */
 export const ServiceReleased = defineEvent({ ...first, type: "ServiceReleased", fields: { release: Release } });
-export const ServiceRestored = defineEvent({ ...first, type: "ServiceRestored", fields: Desired.fields });
+/** `interrupts` (level 6): a deployment under way is rolled back, also if the release is the stable one. */
+export const ServiceRestored = defineEvent({
+  ...first,
+  type: "ServiceRestored",
+  fields: { ...Desired.fields, interrupts: Schema.optionalKey(Schema.Literal(true)) },
+});
 /** A deployment of the restored release has been requested. */
 export const ServiceRestoreBegun = defineEvent({ ...first, type: "ServiceRestoreBegun", fields: {} });
 export const ServiceRemovalOrdered = defineEvent({ ...first, type: "ServiceRemovalOrdered", fields: {} });

@@ -1,9 +1,10 @@
 /** Compares a service with its routing, workloads and deployments, and says what comes next (docs/internals/deployments.md). */
 import { agents } from "../agent/state.ts";
-import { DeploymentForgotten, DeploymentRequested } from "../deployment/events.ts";
+import { DeploymentRequested } from "../deployment/events.ts";
 import { advance, deploymentsOf } from "../deployment/state.ts";
 import { isFinal } from "../deployment/transitions.ts";
 import { isSettled } from "../generation/state.ts";
+import { isSameJson } from "../kernel/canonical-json.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { placements } from "../placement/state.ts";
@@ -16,6 +17,7 @@ import { routings } from "../routing/state.ts";
 import { planOf } from "../scheduler/plan.ts";
 import { workloads } from "../workload/state.ts";
 import { ServiceRemoved, ServiceRestoreBegun } from "./events.ts";
+import { forgottenAtRemoval, forgottenSurplus } from "./history.ts";
 import { jobGateOf } from "./job-gate.ts";
 import { jobEventsOf } from "./jobs.ts";
 import { progressOf } from "./progress.ts";
@@ -24,8 +26,6 @@ import { sidesOf } from "./sides.ts";
 import { services, type Service } from "./state.ts";
 import { routingOf } from "./traffic-plan.ts";
 import { hasOnly, workloadEventsOf } from "./workload-plan.ts";
-
-const deploymentsKept = 20;
 
 export interface ServicePlan {
   readonly events: readonly DomainEvent[];
@@ -98,10 +98,13 @@ function betweenDeployments(world: World, service: Service, now: number, isDue: 
     if (gate !== undefined) return gate.events ?? [];
     return [advance(queued, "started", "preparing", row.stable === null ? {} : { from: row.stable.number })];
   }
-  const forget = (kept: number) => all.slice(kept).map((each) => DeploymentForgotten.of(each.id, {}));
   if (row.removing)
-    return hasOnly(world, id, []) && world.get(routings, id) === undefined ? [...forget(0), ServiceRemoved.of(id, {})] : [];
-  if (row.restored === null) return forget(deploymentsKept);
+    return hasOnly(world, id, []) && world.get(routings, id) === undefined
+      ? [...forgottenAtRemoval(world, id), ServiceRemoved.of(id, {})]
+      : [];
+  if (row.restored === null) return forgottenSurplus(world, service);
+  // The restore has only ended a deployment.
+  if (row.stable !== null && isSameJson(row.restored, row.stable)) return [ServiceRestoreBegun.of(id, {})];
   const release = numbered(world, id, row.restored);
   const request = { cause: "restore", release, rollout: fastRollout(row.settings.rollout), together: [] } as const;
   return [ServiceRestoreBegun.of(id, {}), DeploymentRequested.of(deploymentId(id, release.number), request)];
@@ -109,9 +112,10 @@ function betweenDeployments(world: World, service: Service, now: number, isDue: 
 
 /** The service's next release. Numbers whose name is taken are skipped. */
 export function numbered(world: World, service: string, content: Content): Release {
-  const { stable, previous } = world.get(services, service)?.row ?? {};
-  let number =
-    1 + Math.max(stable?.number ?? 0, previous?.number ?? 0, deploymentsOf(world, service)[0]?.row.release.number ?? 0);
+  const row = world.get(services, service)?.row;
+  // A new service does not go on from the history of a removed one.
+  const newest = row && deploymentsOf(world, service)[0]?.row.release;
+  let number = 1 + Math.max(row?.stable?.number ?? 0, row?.previous?.number ?? 0, newest?.number ?? 0);
   const isTaken = (name: string): boolean => world.get(workloads, name) !== undefined || world.get(services, name) !== undefined;
   while (isTaken(workloadName(service, { number, inPlace: false }))) number++;
   return { ...content, number };

@@ -12,6 +12,7 @@ import { specRefusal } from "../tenant/policy.ts";
 import * as commands from "./commands.ts";
 import { releaseRefusal } from "./deploy-rule.ts";
 import { ServiceRemovalOrdered, ServiceScaled } from "./events.ts";
+import { isOwn } from "./history.ts";
 import { revertJobs } from "./job-changes.ts";
 import { numbered, planService } from "./plan.ts";
 import { hasSize } from "./resizing.ts";
@@ -79,13 +80,11 @@ export const serviceRules = [
 ];
 
 /** Only one that has completed. After a restore into a new cluster no deployment is on record. */
-function earlierRelease(
-  world: World,
-  { id, row: { stable, previous } }: Pick<Service, "id" | "row">,
-  to: number | undefined,
-): Release | null {
-  const all = deploymentsOf(world, id).map(({ row }) => row);
-  const isWanted = ({ number }: Release): boolean => (to === undefined ? number !== stable?.number : number === to);
+function earlierRelease(world: World, service: Pick<Service, "id" | "row">, to: number | undefined): Release | null {
+  const { stable, previous } = service.row;
+  const all = deploymentsOf(world, service.id).flatMap((each) => (isOwn(service, each) ? [each.row] : []));
+  // A restored service's history may go on after the backup.
+  const isWanted = ({ number }: Release): boolean => (to === undefined ? number < (stable?.number ?? Infinity) : number === to);
   const hasFailed = all.some(({ release, state }) => release.number === previous?.number && state === "failed");
   const completed = all.filter(({ state }) => state === "completed").map(({ release }) => release);
   return [...(previous === null || hasFailed ? [] : [previous]), ...completed].find(isWanted) ?? null;

@@ -61,11 +61,17 @@ export function evolveService(
     };
   }
   if (event.type === "ServiceRestored") {
-    const { type: _type, v: _v, id: _id, release, ...declared } = event;
+    const { type: _type, v: _v, id: _id, release, interrupts, ...declared } = event;
     if (row === undefined) return { ...fresh, ...declared, stable: release };
     const amends = release !== null && row.stable !== null && runsTheSame(release, row.stable);
     const stable = amends ? { ...release, number: row.stable.number } : row.stable;
-    return { ...settled(row), ...declared, stable, restored: amends ? null : release, removing: false };
+    return {
+      ...settled(row),
+      ...declared,
+      stable,
+      restored: amends ? (interrupts === true ? stable : null) : release,
+      removing: false,
+    };
   }
   if (row === undefined) throw new Error(`${event.type} of service ${event.id}, which does not exist`);
   switch (event.type) {

@@ -152,6 +152,10 @@ const impact = {
   disrupted: Schema.optionalKey(
     Schema.Array(Schema.Struct({ name: Text, effect: Schema.Literals(["stopped", "replaced", "reduced", "moved"]) })),
   ),
+  /** What goes on after the restore: a deployment under way is rolled back, or a new one returns the service to this release. */
+  deployments: Schema.optionalKey(
+    Schema.Array(Schema.Struct({ service: Text, rolledBack: Schema.NullOr(Text), returnsTo: Schema.NullOr(Text) })),
+  ),
   /** Their records would come back, without their data. */
   missingVolumes: Schema.optionalKey(Schema.Array(Text)),
   /** No member that answers has their bytes. */

@@ -4,7 +4,7 @@ import { jsonEqual } from "../kernel/json.ts";
 import type { BackupCodec } from "../kernel/noun.ts";
 import type { Registry } from "../kernel/registry.ts";
 import { byText, sortSteps } from "../kernel/sort-steps.ts";
-import type { Stored, World } from "../kernel/world.ts";
+import type { World } from "../kernel/world.ts";
 import type { WantedThing } from "./thing-files.ts";
 
 export interface FieldChange {
@@ -87,7 +87,7 @@ export function* planSteps(
     }
     for (const id of yield* sortSteps([...ids], byText)) {
       if (++looked % stepThings === 0 || due()) yield;
-      const planned = planThing(name, backup, id, world.get(name, id), ofNoun.get(id));
+      const planned = planThing(world, name, backup, id, ofNoun.get(id));
       if (planned === null) unchanged++;
       else if ("why" in planned) kept.push(planned);
       else things.push(planned);
@@ -98,15 +98,17 @@ export function* planSteps(
 
 /** Null when it stays as it is, for it is as it should be. */
 function planThing(
+  world: World,
   noun: string,
   backup: BackupCodec,
   id: string,
-  stored: Stored | undefined,
   wanted: unknown,
 ): PlannedThing | KeptThing | null {
+  const stored = world.get(noun, id);
   const now = stored === undefined ? undefined : backup.wanted(stored.row);
-  if (now === undefined ? wanted === undefined : wanted !== undefined && jsonEqual(now, wanted)) return null;
-  const events = backup.restore(id, stored?.row, wanted);
+  const isSame = now === undefined ? wanted === undefined : wanted !== undefined && jsonEqual(now, wanted);
+  if (isSame && backup.isChanging?.(world, id) !== true) return null;
+  const events = backup.restore(id, stored?.row, wanted, world);
   if (typeof events === "string") return { noun, id, why: events };
   if (events.length === 0) return null;
   const kind = stored === undefined ? "created" : wanted === undefined ? "removed" : "changed";

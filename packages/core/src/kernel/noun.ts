@@ -42,7 +42,9 @@ export interface BackupCodec<R = unknown> {
    * The events that bring the thing from its row (undefined: it is not there) to what is wanted (undefined: it should not be there), or why
    * it stays as it is. `wanted` comes from outside and may be anything: what is no wanted state of this noun is a reason to leave it.
    */
-  readonly restore: (id: string, now: R | undefined, wanted: unknown) => readonly DomainEvent[] | string;
+  readonly restore: (id: string, now: R | undefined, wanted: unknown, world?: World) => readonly DomainEvent[] | string;
+  /** Whether a change of the thing is under way that its row does not show yet. Then {@link restore} is asked also if the row is as wanted. */
+  readonly isChanging?: (world: World, id: string) => boolean;
   /** The feature level that a wanted state needs, where it has fields that are newer than their events. Asked after {@link restore} has taken it. */
   readonly level?: (wanted: unknown) => number;
   /** Why the noun's rules do not allow what a restore would leave when all of it is done; null when they do. `changed`: ids of this noun. */

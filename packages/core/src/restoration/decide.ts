@@ -87,7 +87,7 @@ function factsOf(
   const thing = { noun, id, version, index: desired.index ?? stored?.index ?? 0, ...(isAbsent && { absent: true as const }) };
   const changed = staleness(thing, stored);
   if (changed !== null) return changed;
-  const facts = codec.restore(id, stored?.row, isAbsent ? undefined : desired.wanted);
+  const facts = codec.restore(id, stored?.row, isAbsent ? undefined : desired.wanted, world);
   if (typeof facts === "string") return reject("conflict", `${noun} ${id} cannot be restored: ${facts}`, "plan again without it");
   const level = isAbsent || facts.length === 0 ? 0 : (codec.level?.(desired.wanted) ?? 0);
   return level > levelOf(world) ? tooNew(world, `${noun} ${id}`) : { thing, facts };

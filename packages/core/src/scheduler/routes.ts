@@ -17,6 +17,7 @@ import { serviceHint } from "./owned.ts";
 import { InstanceShown, VolumeShown, WorkloadShown, WorkloadSummary } from "./shapes.ts";
 import { showVolume } from "./show-volume.ts";
 import { showInstance, showWorkload, summaryOf } from "./show.ts";
+import { InstanceUsageShown } from "./usage.ts";
 import { visibleWorkload } from "./visibility.ts";
 import { noWorkload } from "./workload-rules.ts";
 
@@ -70,6 +71,17 @@ export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.",
     summary: "How many workloads are in each state",
     description: "As this member has them, without a quorum. Removed ones are not counted.",
     success: named("WorkloadStates", Schema.Struct({ states: Schema.Record(Schema.String, Count) })),
+  }),
+  usage: route({
+    method: "GET",
+    path: "/v1/instance-usage",
+    roles: readers,
+    tenants: "own",
+    summary: "The CPU, memory and disk that instances use now",
+    description:
+      "`workload` may be a service. `usage` is null unless the instance runs, and its agent is of 0.6.0 or later and answers.",
+    query: { workload: Schema.optionalKey(Schema.String), node: Schema.optionalKey(Schema.String) },
+    success: named("InstanceUsages", Schema.Struct({ instances: Schema.Array(InstanceUsageShown) })),
   }),
   get: route({
     method: "GET",

@@ -4,6 +4,7 @@ import { sees, tenantOf } from "../kernel/tenancy.ts";
 import type { Stored, World } from "../kernel/world.ts";
 import { inTenant } from "../workload-spec/secrets.ts";
 import { workloads } from "../workload/state.ts";
+import { isRemoved } from "../workload/transitions.ts";
 import { reactionOf } from "./announce.ts";
 import { usersOf, type SecretGrant } from "./grants.ts";
 import type { SecretListed, SecretShown } from "./routes.ts";
@@ -26,7 +27,9 @@ export function listSecrets(reader: Reader, asked: string | undefined): readonly
 
 export function showSecret(reader: Reader, secret: Stored<SecretRow>): SecretShown {
   const { world, caller } = reader;
-  const users = world.by(workloads, "secret", secret.id).filter(({ row }) => sees(caller, row.spec.tenant));
+  const users = world
+    .by(workloads, "secret", secret.id)
+    .filter(({ row }) => sees(caller, row.spec.tenant) && !isRemoved(row.wanted));
   const onChange = Object.fromEntries(users.map((workload) => [workload.id, reactionOf(world, workload, secret.id)]));
   return { ...listed(reader, secret), onChange, history: secret.row.changes };
 }

@@ -7,7 +7,7 @@ import { href } from "../data/navigation.ts";
 import { isPast, shown } from "../data/state.ts";
 import { useRead, type Read } from "../data/use-read.ts";
 import { withQuery } from "../text/place.ts";
-import { isRoutine, sentenceOf, type LogEvent } from "../text/sentences.ts";
+import { isRoutine, sentenceOf, withoutRepeats, type LogEvent } from "../text/sentences.ts";
 import { counted } from "../text/words.ts";
 import { Card, Empty, Loaded, Mark, ThingLink, Time } from "./basics.tsx";
 
@@ -30,12 +30,12 @@ function Said({ event, actor }: { readonly event: LogEvent; readonly actor: stri
 
 /** Without bookkeeping. `entries` are newest first. */
 export function Events({ entries, limit }: { readonly entries: readonly BriefEntry[]; readonly limit: number }) {
-  const lines = entries
+  const told = entries
     .flatMap((entry) =>
       (entry.events as LogEvent[]).map((event, at) => ({ entry, event, key: `${entry.index}-${at}` })).toReversed(),
     )
-    .filter(({ event }) => !isRoutine(event))
-    .slice(0, limit);
+    .filter(({ event }) => !isRoutine(event));
+  const lines = withoutRepeats(told).slice(0, limit);
   if (lines.length === 0) return <Empty>Nothing has happened lately.</Empty>;
   return (
     <ol class="lines">

@@ -20,7 +20,8 @@ export function plot(box: HTMLElement, top: number, onPoint: (at: number | null)
       height,
       ms: 1,
       tzDate: (at) => uPlot.tzDate(new Date(at), "Etc/UTC"),
-      padding: [8, 14, 0, 0],
+      // A label of time is centred on its tick, which may be at the right edge.
+      padding: [8, 28, 0, 0],
       legend: { show: false },
       cursor: { y: false, drag: { x: false } },
       scales: { y: { range: (_chart, _min, max) => [0, Math.max(top, max)] } },

@@ -63,6 +63,7 @@ const sayings: Readonly<Record<string, (event: LogEvent) => Said>> = {
   PlacementReported: ({ state: { phase = "changed", health, message } = {} }) => {
     if (health === "unhealthy") return [`is unhealthy${because(message)}`, "bad"];
     if (phase === "running") return health === "unknown" ? "has started" : ["is running", "good"];
+    if (phase === "restarting" && message === "a restart was ordered") return ["is restarting, as ordered", "busy"];
     const tone = phase === "failed" || phase === "refused" ? "bad" : phase === "restarting" ? "warn" : "idle";
     return [`${phase.endsWith("ing") ? "is" : "has"} ${phase}${because(message)}`, tone];
   },
@@ -102,6 +103,7 @@ const sayings: Readonly<Record<string, (event: LogEvent) => Said>> = {
 
 export function sentenceOf(event: LogEvent): Sentence {
   const { type, id } = event;
+  if (/^Access(Opened|Closed)$/.test(type) && "by" in event) return accessSentence(event);
   // Up to the verb: "EnrollmentRule" of "EnrollmentRuleDeclared".
   const start = /^.+?(?=(?:[A-Z][a-z]+ed|Set|Forgotten|Begun|Seen|Ready)(?![a-z]))/.exec(type)?.[0] ?? "";
   const [pattern, before, noun] = subjects.find(([each]) => each.test(type)) ?? [start, sentenceCase(wordsOf(start)), ""];
@@ -117,6 +119,27 @@ export function sentenceOf(event: LogEvent): Sentence {
   return { before, name, after, thing: `${noun}/${subject}`, tone };
 }
 
+/** "root ran ls in api.0". */
+function accessSentence({ type, id, by, kind, target, placement = id, code }: LogEvent): Sentence {
+  const [who, what] = [String(by).replace(/^\w+:/, ""), cut(String(target), 80)];
+  const acts = { exec: `ran ${what} in`, upload: `copied ${what} to`, download: `copied ${what} from` };
+  const act = type === "AccessClosed" ? "left" : (acts[kind as keyof typeof acts] ?? "opened a shell in");
+  const after = typeof code === "number" && code !== 0 ? `with exit code ${code}` : "";
+  return { before: `${who} ${act}`, name: placement.replace(/\.\w{8}$/, ""), after, thing: `workload/${id}`, tone: "idle" };
+}
+
+/** An agent reports an instance several times on its way through one state. `lines` are newest first; the oldest of a run stays. */
+export function withoutRepeats<Line extends { readonly event: LogEvent }>(lines: readonly Line[]): readonly Line[] {
+  const last = new Map<string, string>();
+  const isNews = ({ event }: Line): boolean => {
+    if (event.type !== "PlacementReported") return true;
+    const [before, now] = [last.get(event.id), sentenceOf(event).after];
+    last.set(event.id, now);
+    return before !== now;
+  };
+  return lines.toReversed().filter(isNews).toReversed();
+}
+
 const wordsOf = (name: string): string => name.replaceAll(/\B(?=[A-Z])/g, " ").toLowerCase();
 
 /** "Removed" is "was removed"; "PushFailed" is "– push failed". */
@@ -128,7 +151,7 @@ function spelledOut(rest: string, { why, reason }: LogEvent): Said {
 }
 
 const routine =
-  /^(Checkpoint|Dashboard|Endpoint|Routing|MemberMinted|ArtifactRoot|BackupRequested|Generation|AuctionClosed|CertificateRecorded)/;
+  /^(Checkpoint|Dashboard|Endpoint|Routing|MemberMinted|ArtifactRoot|BackupRequested|Generation|AuctionClosed|AccessClosed|CertificateRecorded)/;
 const steps = /^(NotificationOrdered|Power(Ordered|Observed|Settled))$/;
 
 /** Bookkeeping, which the first screen leaves to the log. */

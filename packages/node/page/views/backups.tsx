@@ -79,6 +79,10 @@ export function Backup({ id }: { readonly id: string }) {
   const count = plan === undefined ? 0 : plan.created + plan.changed + plan.removed;
   const effects = plan && [
     ...(plan.disrupted ?? []).map(({ name, effect }) => `${name} would be ${effect}`),
+    ...(plan.deployments ?? []).flatMap(({ service, rolledBack, returnsTo }) => [
+      ...(rolledBack === null ? [] : [`${rolledBack} would be rolled back`]),
+      ...(returnsTo === null ? [] : [`${service} would return to ${returnsTo}`]),
+    ]),
     ...(plan.missingVolumes ?? []).map((volume) => `the volume ${volume} is gone`),
     ...(plan.missingArtifacts ?? []).map(({ file }) => `the artifact ${file} is gone`),
   ];

@@ -195,6 +195,11 @@ export class NodeWork implements Work {
     return this.#meter.cpuOf(this.#supervisor.tasks.filter(({ workload }) => workloads.includes(workload)));
   }
 
+  usageOf(workloads: readonly string[] | null): ReturnType<Meter["usageOf"]> {
+    const { tasks } = this.#supervisor;
+    return this.#meter.usageOf(workloads === null ? tasks : tasks.filter(({ workload }) => workloads.includes(workload)), tasks);
+  }
+
   /** The file appears with the first start. */
   logFile(id: string): string | undefined {
     return this.#supervisor.recordOf(id) && join(this.#store.placeOf(id).folder, logName);

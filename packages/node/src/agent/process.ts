@@ -7,6 +7,7 @@ import { probeTopic, type Probe } from "@aether/core/service/probe";
 import { challengeTopic } from "@aether/core/certificate/view";
 import { trafficTopic } from "@aether/core/routing/counters";
 import { cpuTopic } from "@aether/core/scaling/cpu-topic";
+import { usageTopic } from "@aether/core/scheduler/usage-topic";
 import { Agent } from "./agent.ts";
 import { ArtifactCache } from "./artifact-cache.ts";
 import { bootClock } from "./boot-clock.ts";
@@ -134,6 +135,7 @@ export class AgentProcess {
         [challengeTopic, entrance.answersChallenge],
         [trafficTopic, (body) => entrance.traffic(body)],
         [cpuTopic, (body) => work.cpuOf(body as string[])],
+        [usageTopic, (body) => work.usageOf(body as string[] | null)],
         [bidTopic, (body, withinMs) => work.bid(body as Announcement, withinMs)],
       ]),
       onBroadcast: (frame) => work.names.take(frame),

@@ -1,4 +1,5 @@
 /** Plans of restores and restores, as the API offers them: from a commit, or from any position that the log can still give. */
+import { restoreDeployments } from "@aether/core/application/restore";
 import type * as shapes from "@aether/core/backup-job/shapes";
 import { thingsLimitDefault } from "@aether/core/backup-job/shapes";
 import { chosenBy } from "@aether/core/backup/plan";
@@ -46,7 +47,9 @@ async function impactOf(d: BackupDeps, { plan, artifacts }: Planned) {
   const held = needed.size === 0 ? undefined : await d.heldArtifacts?.();
   const missingArtifacts = [...needed].flatMap(([digest, file]) => (held?.has(digest) === true ? [] : [{ digest, file }]));
   const volumes = missingVolumes(plan.things);
+  const deployments = restoreDeployments(d.store.world, plan.things);
   return {
+    ...(deployments.length > 0 && { deployments }),
     ...(disrupted.length > 0 && { disrupted }),
     ...(volumes.length > 0 && { missingVolumes: volumes }),
     ...(missingArtifacts.length > 0 && { missingArtifacts }),

@@ -9,6 +9,7 @@ import { artifactHandlers } from "../server/artifact-handlers.ts";
 import { auctionHandlers } from "../server/auction-handlers.ts";
 import { backupHandlers } from "../server/backup-handlers.ts";
 import { deploymentHandlers } from "../server/deployment-handlers.ts";
+import { usageHandlers } from "../server/usage-handlers.ts";
 import { provide, type Handler } from "../server/handler.ts";
 import { logHandlers } from "../server/log-handlers.ts";
 import { memberHandlers, restartAfterAnswer, type MemberParts } from "../server/member-handlers.ts";
@@ -41,7 +42,10 @@ export const daemonHandlers = (): Handler<Aetherd>[] => [
   ...whileRunning(loginHandlers, (s) => s.operations),
   ...whileRunning(artifactHandlers, (s) => s.artifacts),
   ...whileRunning(operatorHandlers, (s, d) => ({ ...s.operations, authority: () => d.tls.authority() })),
-  ...whileRunning([...agentHandlers, ...auctionHandlers, ...deploymentHandlers], (s) => ({ ...s.operations, agents: s.agents })),
+  ...whileRunning([...agentHandlers, ...auctionHandlers, ...deploymentHandlers, ...usageHandlers], (s) => ({
+    ...s.operations,
+    agents: s.agents,
+  })),
   ...whileRunning(verdictHandlers, (s) => ({ store: s.member.store, sight: s.sight })),
   ...whileRunning(scalingHandlers, (s) => s.scaling),
   ...whileRunning(otlpHandlers, (s) => ({ ...s.operations, metrics: s.metrics })),

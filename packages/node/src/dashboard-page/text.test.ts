@@ -8,7 +8,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { merged } from "../../page/text/merge.ts";
 import { hashOf, parsePlace, placeOfThing } from "../../page/text/place.ts";
-import { isRoutine, sentenceOf, type LogEvent } from "../../page/text/sentences.ts";
+import { isRoutine, sentenceOf, withoutRepeats, type LogEvent } from "../../page/text/sentences.ts";
 import { verbsOf } from "../../page/text/steering.ts";
 import { shapes, toneOf, worstFirst } from "../../page/text/tones.ts";
 import { hintText, shellWord } from "../../page/text/words.ts";
@@ -35,6 +35,11 @@ describe("sentences", () => {
       { type: "AccessRefused", id: "prod", what: "PUT /v1/a", identity: "viewer:vera" },
       "Access was refused to viewer:vera: PUT /v1/a",
     ],
+    [
+      { type: "AccessOpened", id: "api", by: "root", kind: "exec", target: "ls", placement: "api.0.5f3a9c1e" },
+      "root ran ls in api.0",
+    ],
+    [{ type: "AccessClosed", id: "api", by: "root", code: 2 }, "root left api with exit code 2"],
     [{ type: "NewGadgetPolished", id: "g1" }, "New gadget g1 was polished"],
   ])("%j reads as %s", (event, text) => expect(said(event)).toBe(text));
 
@@ -49,6 +54,15 @@ describe("sentences", () => {
       expect([placeOfThing(`${noun}/x`), search], type).toContainEqual(placeOfThing(thing));
     }
   });
+});
+
+it("one ordered restart is one line, and no warning", () => {
+  const report = (phase: string, message = "") => ({
+    event: { type: "PlacementReported", id: "a.0.5f3a9c1e", state: { phase, message } },
+  });
+  const ordered = () => report("restarting", "a restart was ordered");
+  const lines = withoutRepeats([report("running"), ordered(), ordered(), ordered(), report("running")]);
+  expect(lines.map(({ event }) => sentenceOf(event).tone)).toEqual(["good", "busy", "good"]);
 });
 
 it("the first screen leaves out the steps of a message or a switch, and not their failures", () => {

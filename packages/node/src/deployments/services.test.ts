@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { aliasOf } from "@aether/core/application/alias";
 import { planService } from "@aether/core/application/plan";
-import { serviceBackup } from "@aether/core/application/restore";
+import { restoreDeployments, serviceBackup } from "@aether/core/application/restore";
 import { services } from "@aether/core/application/state";
 import { planRestore } from "@aether/core/backup/plan";
 import { registry } from "@aether/core/registry";
@@ -241,6 +241,37 @@ describe("a restore", () => {
     expect(await restore(site, backup)).toBe(0);
     await restore(site, []);
     expect(site.running()).toBe("");
+  });
+
+  it("rolls back a canary that began after the backup, says so in its plan, and leaves the stable release running", async () => {
+    const site = await servingSite();
+    const backup = backupOf(site);
+    await site.deploy(serviceText(2), "canary");
+    expect(restoreDeployments(site.world, planRestore(registry, site.world, backup, isOurs).things)).toEqual([
+      { service: "web", rolledBack: "web.2", returnsTo: null },
+    ]);
+    await restore(site, backup);
+    expect(site.deployment("web.2")).toMatchObject({ state: "rolled-back", reason: "a backup was restored" });
+    expect([site.split(), site.events("DeploymentRequested").length]).toEqual(["web-r1 100% ×4", 2]);
+    expect(await restore(site, backup)).toBe(0);
+    await site.deploy(serviceText(2), "canary");
+    expect(site.deployment("web.3").state).toBe("observing");
+  });
+
+  it("brings a removed service back with its history, and a new service of that name has none", async () => {
+    const site = await servingSite();
+    await site.deploy(serviceText(2), "immediate");
+    const backup = backupOf(site);
+    await site.deploy(serviceText(3), "immediate");
+    await site.order("RemoveService", "web");
+    await restore(site, backup);
+    expect([site.running(), site.deployment("web.1").state]).toEqual(["web-r2 ×4", "completed"]);
+    await site.order("RevertService", "web");
+    await site.pass(12_000);
+    expect(site.show("web-r4").spec.template.environment["RELEASE"]).toBe("1");
+    await site.order("RemoveService", "web");
+    await site.deploy(serviceText(5));
+    expect(site.refusal({ type: "RevertService", id: "web" })).toBe("not_found: web has no earlier release");
   });
 
   it("is left as it is in a cluster without agents, as a drill needs it", async () => {

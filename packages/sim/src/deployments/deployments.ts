@@ -90,7 +90,10 @@ export class Deployments {
     });
     await must("a removed service leaves nothing", () => {
       for (const { id } of rows.all(services)) cluster.order(RemoveService.of(id, {}));
-      return [services, deployments, routings].flatMap(({ name }) => Array.from(rows.all(name), ({ id }) => `${name}/${id}`));
+      const history = new Set(rows.by(deployments, "state", "completed").map(({ id }) => `${deployments.name}/${id}`));
+      return [services, deployments, routings]
+        .flatMap(({ name }) => Array.from(rows.all(name), ({ id }) => `${name}/${id}`))
+        .filter((thing) => !history.has(thing));
     });
   }
 

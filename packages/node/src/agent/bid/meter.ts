@@ -2,9 +2,11 @@
 import { execFile } from "node:child_process";
 import { stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import type { Amounts, Offer } from "@aether/core/bid/protocol";
 import type { CpuAnswer } from "@aether/core/scaling/cpu-topic";
+import type { InstanceUsage } from "@aether/core/scheduler/usage-topic";
+import { isShared } from "@aether/core/workload-spec/storage";
 import type { View } from "../ports.ts";
 import { pidsIn } from "../runtime/cgroups.ts";
 import { replicaFolder, volumeFolder } from "../runtime/disks/folder.ts";
@@ -17,12 +19,18 @@ import { decimal, namesIn, textIn, unknown } from "../telemetry/reading.ts";
 import { volumesOf } from "../work/view.ts";
 import { bytesIn, cpuSupply, diskSupply, memorySupply } from "./offer.ts";
 
+/** A question waits so long for the sizes of folders. After measuring them, the node rests ten times as long as that took. */
+const diskMs = { wait: 700, restMin: 5_000 };
+
 export class Meter {
   supplies: Pick<Offer, keyof Amounts> = { cpuMillis: unknown, memoryBytes: unknown, diskBytes: unknown };
   readonly #dataDir: string;
   readonly #launcher: Launcher;
   #before = { at: performance.now(), ticks: parseStat(textIn("/proc/stat")), cpuMs: new Map<string, number>() };
+  #earlier = this.#before;
   #folderBytes = new Map<string, number>();
+  /** For people, and so measured only while somebody asks. `dueAt` is Infinity while `du` runs. */
+  #shown = { bytes: new Map<string, number>(), dueAt: 0, measured: Promise.resolve() };
 
   constructor(dataDir: string, launcher: Launcher) {
     this.#dataDir = dataDir;
@@ -50,7 +58,7 @@ export class Meter {
         () => unknown,
       ),
     };
-    this.#before = now;
+    [this.#earlier, this.#before] = [this.#before, now];
   }
 
   /** Of those that run, at this moment. */
@@ -59,6 +67,31 @@ export class Meter {
       atMs: performance.now(),
       cpuMs: Object.fromEntries(Array.from(this.#usesOf(tasks), ({ task, cpuMs }) => [task.id, cpuMs])),
     };
+  }
+
+  /** Of those that run, by placement. `all` are the node's tasks. */
+  async usageOf(tasks: readonly Task[], all: readonly Task[]): Promise<Readonly<Record<string, InstanceUsage>>> {
+    if (performance.now() >= this.#shown.dueAt) this.#shown.measured = this.#measureShown(all);
+    await Promise.race([this.#shown.measured, sleep(diskMs.wait, undefined, { ref: false })]);
+    const usages = Array.from(this.#usesOf(tasks), ({ task, cpuMs, memoryBytes }) => {
+      const [own, ...volumes] = foldersOf(task).map((folder) => this.#shown.bytes.get(folder));
+      const diskBytes = own === undefined ? null : volumes.reduce((sum: number, bytes = 0) => sum + bytes, own);
+      // A container's processes are no children of podman, so without a cgroup only podman would be counted.
+      if (task.template.kind === "container" && this.#launcher.locate(task).cgroups.length === 0)
+        return [task.id, { cpuMillis: null, memoryBytes: null, diskBytes }] as const;
+      // A counter that has fallen belongs to an earlier start.
+      const since = [this.#earlier, this.#before].find((sample) => (sample.cpuMs.get(task.id) ?? Infinity) <= cpuMs);
+      const cpuMillis = since && (1_000 * (cpuMs - (since.cpuMs.get(task.id) ?? 0))) / (performance.now() - since.at);
+      return [task.id, { cpuMillis: cpuMillis === undefined ? null : Math.round(cpuMillis), memoryBytes, diskBytes }] as const;
+    });
+    return Object.fromEntries(usages);
+  }
+
+  async #measureShown(tasks: readonly Task[]): Promise<void> {
+    const began = performance.now();
+    this.#shown.dueAt = Infinity;
+    this.#shown.bytes = await sizesOf([...new Set(tasks.flatMap(foldersOf))]);
+    this.#shown.dueAt = performance.now() + Math.max(diskMs.restMin, 10 * (performance.now() - began));
   }
 
   *#usesOf(tasks: readonly Task[]): Generator<ReturnType<typeof useOf> & { readonly task: Task }> {
@@ -104,6 +137,12 @@ export class Meter {
     return folders;
   }
 }
+
+/** Its own first. Shared volumes are no use of the node's disks, and a dead server would hang `du`. */
+const foldersOf = (task: Task): readonly string[] => [
+  task.template.kind === "process" ? workFolderOf(task) : task.folder,
+  ...task.template.volumes.flatMap(({ name, driver }) => (isShared(driver) ? [] : (task.volumes[name]?.path ?? []))),
+];
 
 /** From the cgroup where that counts it, else from the processes. */
 function useOf(
