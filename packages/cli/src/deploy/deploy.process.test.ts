@@ -56,8 +56,10 @@ it("the commands of the operator's guide work as printed there", { timeout: 400_
   await build("1.0.0");
   const url = (await typed("aether deploy target/blueprint.toml")).at(-1) ?? "";
   const served = async (side = ""): Promise<string> => (await fetch(url, { headers: { "x-aether-side": side } })).text();
+  const [, first] = /commit (\w+)/.exec(await says("aether backup trigger")) ?? [];
   await build("1.1.0");
   await typed("aether deploy target/blueprint.toml --strategy canary");
+  expect(await says(`aether backup restore ${first} --dry-run`)).toContain("! deployment my-service.2 is rolled back");
   expect(await says("aether deploy status")).toMatch(/is observing 5%/);
   expect([await served("stable"), await served("candidate")]).toEqual(["1.0.0", "1.1.0"]);
   expect(await says("aether logs my-service 2>&1")).toMatch(/my-service-r1.*my-service-r2/);
@@ -72,15 +74,22 @@ it("the commands of the operator's guide work as printed there", { timeout: 400_
   await typed("aether logs my-service.0");
   await typed("aether rollback");
   expect(await served()).toBe("1.0.0");
-  await typed(`aether backup restore ${commit} --yes`);
+  expect(await says(`aether backup restore ${commit} --yes`)).toMatch(/release "1.0.0" → "1.1.0".*my-service is not back yet/s);
   await expect.poll(() => served(), { timeout: 60_000, interval: 100 }).toBe("1.1.0");
   await typed("aether deploy status --watch");
   expect(await says("aether scale my-service --instances 5")).toBe("my-service is scaled to 5: 5 ready");
-  const restart = { isOver: false };
-  const restarted = typed("aether workload restart my-service-r5").finally(() => (restart.isOver = true));
-  while (!restart.isOver) expect((await fetch(url, { method: "POST" })).status).toBe(200);
-  await restarted;
+  async function restartUnderLoad(): Promise<void> {
+    const restart = { isOver: false };
+    const restarted = typed("aether workload restart my-service").finally(() => (restart.isOver = true));
+    while (!restart.isOver) expect((await fetch(url, { method: "POST" })).status).toBe(200);
+    await restarted;
+  }
+  await restartUnderLoad();
   expect(await says("aether events")).toContain("PlacementRestartOrdered");
+  await typed("aether scale my-service --instances 1");
+  await restartUnderLoad();
+  expect(await says("aether workload show my-service")).toMatch(/^workload +my-service-r5$/m);
+  expect(await typed("aether __complete workload my")).toEqual(["my-service", "my-service-r5"]);
   expect(JSON.parse(await says("aether service show my-service -o json"))).toMatchObject({
     dnsName: "my-service.service.aether",
   });
@@ -91,4 +100,11 @@ it("a release that does not start is taken back, with its last words", { timeout
   expect(await says("aether deploy target/blueprint.toml --strategy canary", 1)).toMatch(
     /crashed twice: .*3\n {2}\| no price list/,
   );
+});
+
+it("the log of a first release that has failed is the service's", { timeout: 200_000 }, async () => {
+  const service = 'name = "dud"\ncommand = "echo no license; exit 3"\ninstances = 1\ncpu = 0.05\nrestart.delay = "0s"';
+  writeFileSync(join(shell.folder, "dud.toml"), `name = "dud"\n[[services]]\n${service}\n`);
+  await typed("aether deploy dud.toml", 1);
+  expect(await says("aether logs dud 2>&1")).toMatch(/dud-r1, which was rolled back.*no license/s);
 });

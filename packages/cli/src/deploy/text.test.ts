@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
 import type { DeploymentShown, DeployPlan, ServiceShown } from "@aether/core/application/shapes";
 import { rolloutOf } from "@aether/core/release/testing/releases";
-import { planLines, scaledText, stuckText } from "./text.ts";
+import { progressLines } from "./follow.ts";
+import { planLines, scaledText, stateText, stuckText } from "./text.ts";
 
 it("a plan names a change of the count", () => {
   const web = { name: "web", action: "release", deployment: "web.2", changes: [], total: 1, rollout: rolloutOf() } as const;
@@ -27,4 +28,16 @@ it("a release that does not start says when it is rolled back, and how to do tha
   expect(stuckText(stuck as unknown as DeploymentShown)).toMatch(
     /web.2 is rolled back at 00:10:00 UTC; .*now: aether rollback web$/,
   );
+});
+
+const at = (id: string, state: string) => ({ id, state, steps: [{}], reason: "", from: null }) as unknown as DeploymentShown;
+
+it("a first release has no old instances", () => expect(stateText(at("web.1", "holding"))).toBe("has 100%"));
+
+it("progress tells each change of a service once, and a terminal the one that is behind", () => {
+  const [next, log] = [progressLines(false), new Array<string>()];
+  const tell = (line: string) => void log.push(line);
+  for (const state of ["preparing", "completed"]) tell(next([at("api.1", state), at("web.1", "queued")], tell));
+  expect(log).toEqual(["api.1 is preparing", "web.1 is queued", "api.1 is complete"]);
+  expect(progressLines(true)([at("api.1", "completed"), at("web.1", "queued")], tell)).toBe("web.1 is queued (1 of 2 done)");
 });

@@ -38,7 +38,7 @@ export async function conclude(
 
 async function readyLines(connection: Connection, workload: WorkloadShown): Promise<readonly string[]> {
   const { name, state, ready, desired, address, nextRunAt, instances } = workload;
-  if (nextRunAt !== null) return [`${name} is scheduled; its next run is at ${momentText(nextRunAt)}`];
+  if (nextRunAt !== null) return [`${name} is scheduled; its next run is at ${momentText(nextRunAt)} UTC`];
   if (state !== "succeeded") return [`${name} is running: ${ready} of ${desired} ready`, ...(address === null ? [] : [address])];
   const [first, second] = instances;
   const log = first === undefined || second !== undefined ? [] : await logTail(connection, first);

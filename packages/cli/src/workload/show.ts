@@ -59,7 +59,7 @@ function render(workload: Awaited<ReturnType<typeof withUsage>>, shell: Shell, w
     state: workload.type === "job" || desired === 0 ? state : `${state}, ${ready} of ${desired} ready`,
     ...(waiting && { waiting: reasonsText(waiting), retry: waiting.retry }),
     "last run": state === "scheduled" ? (workload.outcome ?? "") : "",
-    "next run": nextRunAt === null ? "" : momentText(nextRunAt) + (workload.overdueSince === undefined ? "" : overdueText),
+    "next run": nextRunAt === null ? "" : `${momentText(nextRunAt)} UTC${workload.overdueSince === undefined ? "" : overdueText}`,
     revision: String(workload.revision),
     ...specFacts(workload.spec),
   });

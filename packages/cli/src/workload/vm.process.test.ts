@@ -29,6 +29,7 @@ it.skipIf(!canRunGuests)("a machine serves its page, takes commands and files, a
   const address = (await aether("run", join(fixtures, "workloads/vm.toml"))).split("\n").at(-1) ?? "";
   expect(await (await fetch(address)).text()).toBe("Hello from a virtual machine\n");
   expect(await aether("exec", "hello-vm", "--", "sh", "-c", "echo $PORT $(uname -r)")).toMatch(/^80 .*-cloud-amd64$/);
+  expect(await aether("top", "hello-vm")).toMatch(/running +\d\.\d\d +\d{3}[\d.]* MiB /);
 
   const [bytes, sent, received] = [randomBytes(100_000), join(operator.folder, "sent"), join(operator.folder, "received")];
   writeFileSync(sent, bytes);

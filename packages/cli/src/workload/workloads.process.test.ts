@@ -71,7 +71,31 @@ describe("workloads", { timeout: 180_000 }, () => {
     expect(failing.stderr).toContain("aether: init has failed with exit code 3");
     expect(failing.stderr).not.toContain("1 of 1 ready");
     expect(lastLine(await run("failing", 'command = ["sleep", "600"]\ninit.command = "true"\nports = [{}]'))).toMatch(/^http/);
-    await Promise.all(["slow", "failing"].map((name) => aether(`workload remove ${name} --yes`)));
+    expect((await aether("workload remove slow failin", 3)).stderr).toContain("did you mean failing?");
+    expect((await show("slow")).state).toBe("running");
+    expect((await aether("workload remove slow failing")).stdout).toMatch(/^slow is removed.*\nfailing is removed/);
+  });
+
+  it("show what they use", async () => {
+    const script =
+      'fs.writeFileSync("f", Buffer.alloc(8 << 20, 1)); held = Buffer.alloc(100 << 20, 1); setInterval(() => crypto.hash("md5", held), 1000)';
+    await run("hog", `command = ${JSON.stringify([process.execPath, "-e", script])}\nmemory = "300MiB"`);
+    const within = (from: number, to: number) => expect.toSatisfy((value: number) => value >= from && value < to) as number;
+    const usage = {
+      cpuMillis: within(10, 1_200),
+      memoryBytes: within(100 << 20, 200 << 20),
+      diskBytes: within(8 << 20, 9 << 20),
+    };
+    await expect
+      .poll(() => operator.json("top", "hog"), soon)
+      .toMatchObject({ instances: [{ name: "hog.0", restarts: 0, usage }] });
+    const { node } = await show("hog");
+    const figures = String.raw`\d\.\d\d +1\d\d(\.\d)? MiB +8(\.\d)? MiB`;
+    expect((await aether(`top --node ${node} --sort memory`)).stdout).toMatch(
+      new RegExp(`^INSTANCE.*\nhog.0 +${node} +running +${figures} +0 `),
+    );
+    expect((await aether("workload show hog")).stdout).toMatch(new RegExp(`^hog.0 +${figures}$`, "m"));
+    await aether("workload remove hog --detach");
   });
 
   it("run on the winner, and an update replaces them", async () => {

@@ -6,6 +6,7 @@ import { restoreDeployments, serviceBackup } from "@aether/core/application/rest
 import { services } from "@aether/core/application/state";
 import { planRestore } from "@aether/core/backup/plan";
 import { registry } from "@aether/core/registry";
+import { instancesToMeasure } from "@aether/core/scheduler/usage";
 import { memberOf, readyCluster } from "@aether/core/testing/rules-bench";
 import { specOf } from "@aether/core/workload-spec/testing/specs";
 import { serviceText, servingSite, Site } from "./testing/site.ts";
@@ -205,6 +206,10 @@ describe("a tenant's people", () => {
       { type: "RollBackDeployment", id: "web.1" },
     ])
       expect(site.refusal(command, bob)).toMatch(/^not_found: there is no (service|deployment)/);
+    for (const only of [{}, { node: "a1" }, { workload: "web" }, { workload: "web-r1" }]) {
+      expect(JSON.stringify(instancesToMeasure(site.world, ann, only))).toContain('"web-r1.');
+      expect(JSON.stringify(instancesToMeasure(site.world, bob, only))).toMatch(/^\[]$|there is no workload/);
+    }
     expect(site.refusal(site.command(serviceText(2)), bob)).toBe("conflict: the name shop is taken");
     expect(site.refusal({ type: "RemoveTenant", id: "shop" })).toMatch(/has applications/);
   });
