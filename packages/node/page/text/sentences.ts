@@ -32,7 +32,7 @@ const subjects: readonly (readonly [RegExp, string, string])[] = [
   [/^Power/, "The power of", "power"],
   [/^Notification/, "A message to", ""],
   [/^Instance(?!Condition)/, "The machine of", "instance"],
-  [/^Service(?!Policy)/, "Service", "app-service"],
+  [/^Service(?!Policy|Address)/, "Service", "app-service"],
   [/^Deployment/, "Deployment", "deployment"],
   [/^(Machine|(?=Install(?!Profile)|Wipe))/, "Machine", "machine"],
   [/^Alert(?!Rule)/, "Alert", "alert"],

@@ -158,6 +158,14 @@ describe("a service's workloads", () => {
     expect(site.running()).toBe("web-r1 ×4");
   });
 
+  it("that have expired take a removed service's history with them, at the next removal", async () => {
+    const site = await servingSite(serviceText(1) + serviceText(1, "", "0", "api"));
+    await site.order("RemoveService", "web");
+    await site.order("RemoveWorkload", "web-r1", { purge: true });
+    await site.order("RemoveService", "api");
+    expect(Array.from(site.world.all("deployment"), ({ id }) => id)).toEqual(["api.1"]);
+  });
+
   it("go with their service, also in the middle of a deployment", async () => {
     const site = await servingSite();
     await site.deploy(serviceText(2), "canary");
@@ -165,11 +173,11 @@ describe("a service's workloads", () => {
     expect([site.running(), ...["app-service", "deployment", "routing"].map((noun) => site.world.count(noun))]).toEqual([
       "",
       0,
-      0,
+      1,
       0,
     ]);
     await site.deploy(serviceText(1));
-    expect(site.split()).toBe("web-r3 100% ×4");
+    expect([site.split(), site.world.count("deployment")]).toEqual(["web-r3 100% ×4", 1]);
   });
 });
 
