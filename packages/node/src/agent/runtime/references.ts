@@ -1,6 +1,5 @@
 /** The values of `${ports:…}`, `${volumes:…}`, `${instance:…}` and `${services:…}`, as the instance sees them. */
 import { isIPv6 } from "node:net";
-import { variable } from "@aether/core/service/variables";
 import { fillInCommand, fillInText, parseReference, resolves, type Reference } from "@aether/core/workload-spec/references";
 import { homeOf, volumePathOf } from "./account.ts";
 import type { Task } from "./runtime.ts";
@@ -36,14 +35,11 @@ function valueOf(task: Task, inner: string, rest: string): string {
 const hostBefore = (host: string, rest: string): string => (isIPv6(host) && /^:[\d$]/.test(rest) ? `[${host}]` : host);
 
 function serviceValue(task: Task, { name, part, port: portName }: Reference & { kind: "services" }, rest: string): string {
-  const prefix = `AETHER_SERVICE_${variable(name)}`;
   const address = task.serviceAddresses?.[name];
-  const host = address?.host ?? task.serviceVariables?.[`${prefix}_HOST`];
-  if (host === undefined) throw new Error(`the service ${name} has no address; see: aether service list`);
+  if (address === undefined) throw new Error(`the service ${name} has no address; see: aether service list`);
+  const { host, ports } = address;
   if (part === "host") return hostBefore(host, rest);
-  const port =
-    address?.ports.find((each) => portName === undefined || each.name === portName)?.port ??
-    task.serviceVariables?.[`${prefix}_PORT${portName === undefined ? "" : `_${variable(portName)}`}`];
+  const port = ports.find((each) => portName === undefined || each.name === portName)?.port;
   if (port === undefined)
     throw new Error(
       `the service ${name} has no port${portName === undefined ? "" : ` ${portName}`}; see: aether service show ${name}`,
