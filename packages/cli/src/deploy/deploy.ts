@@ -12,15 +12,16 @@ import { readContexts } from "../context/contexts.ts";
 import { pinnedPolicy } from "../scaling/pin-model.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
-import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
 import { suggest } from "../shell/suggest.ts";
 import { readTextFile } from "../shell/text-file.ts";
 import { beside, faultsFailure, surroundingsOf, withAbsolutePaths } from "../workload/file.ts";
-import { pinnedSpec } from "../workload/pin.ts";
+import { checkLocalArtifact, pinnedSpec } from "../workload/pin.ts";
+import { warn, warnOfUnknownNames } from "../workload/warnings.ts";
 import { strategies } from "./commands.ts";
 import { followToConclusion } from "./follow.ts";
+import { blueprintText, fileWarnings, previewOf } from "./preview.ts";
 import { withApplications } from "./targets.ts";
 import { planLines } from "./text.ts";
 
@@ -29,21 +30,25 @@ export const run: Run = async (call, shell) => {
   const blueprint = await readBlueprint(call, shell);
   const { name } = blueprint;
   const isDry = call.switched("dry-run");
+  const [preview, ofFile] = [previewOf(blueprint), warn(shell, fileWarnings(blueprint))];
   if (isDry && (await readContexts(shell.home)).contexts.length === 0) {
-    printResult(call, shell, { application: name }, `the blueprint of ${name} is valid; there is no cluster to compare it with`);
+    for (const { workload } of [...blueprint.services, ...(blueprint.jobs ?? [])]) await checkLocalArtifact(workload);
+    const words = `${blueprintText(preview)}the blueprint of ${name} is valid; there is no cluster to compare it with`;
+    printResult(call, shell, { application: name, preview, warnings: ofFile }, words);
     return exit.done;
   }
   return withApplications(call, shell, async (connection) => {
     // What would be refused is refused before anything is uploaded.
     const planned = await submit(blueprint, connection, call, shell, true);
+    const unknown = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant);
     const plan = isDry ? planned : await submit(blueprint, connection, call, shell, false);
-    const result = { application: name, ...plan };
-    for (const warning of plan.warnings) shell.err(`warning: ${printable(warning)}\n`);
+    const result = { application: name, ...plan, warnings: [...ofFile, ...unknown, ...warn(shell, plan.warnings)] };
     for (const service of plan.missing)
       shell.err(`note: ${service} is not in the blueprint, and runs on; to stop it: aether apps remove ${service}\n`);
     const ids = plan.services.flatMap(({ deployment }) => deployment ?? []);
     if (isDry || ids.length === 0) {
-      printResult(call, shell, isDry ? result : { ...result, deployments: [] }, planLines(plan, isDry).join("\n"));
+      const words = (isDry ? blueprintText(preview) : "") + planLines(plan, isDry).join("\n");
+      printResult(call, shell, isDry ? { ...result, preview } : { ...result, deployments: [] }, words);
       return exit.done;
     }
     shell.err(`${planLines(plan, false).join("\n")}\n`);
@@ -63,7 +68,6 @@ async function readBlueprint(call: Invocation, shell: Shell): Promise<Blueprint>
   const text = await readTextFile(path, { what: "the blueprint", hint, decode: decodeToml });
   const parsed = parseBlueprint(text, surroundingsOf(path, shell.env), { stage, strategy });
   if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/blueprint-toml.md");
-  for (const warning of parsed.ok.warnings) shell.err(`warning: ${warning}\n`);
   return {
     ...parsed.ok,
     services: parsed.ok.services.map((each) => ({ ...each, workload: withAbsolutePaths(path, each.workload) })),

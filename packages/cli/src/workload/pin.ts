@@ -11,6 +11,7 @@ import type { Connection } from "../context/connection.ts";
 import { ownTenant } from "../identity/person.ts";
 import { Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
+import { expectLevel } from "./level.ts";
 
 export async function pinnedSpec(
   { file, sources }: ParsedWorkload,
@@ -38,6 +39,7 @@ export async function pinnedSpec(
   const tenant = await ownTenant(connection.context);
   const spec = toSpec(file, pinned);
   if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack === false);
+  await expectLevel(connection.api, spec);
   return { ...(tenant !== undefined && { tenant }), ...spec };
 }
 

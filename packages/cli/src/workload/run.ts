@@ -12,12 +12,15 @@ import { askWorkload } from "./change.ts";
 import { readWorkloadFile } from "./file.ts";
 import { followStart } from "./follow.ts";
 import { checkLocalArtifact, pinnedSpec } from "./pin.ts";
-import { changedFields, factLines, specFacts } from "./spec-text.ts";
+import { previewText, unpinned } from "./preview.ts";
+import { changedFields } from "./spec-text.ts";
+import { warn, warnOfUnknownNames } from "./warnings.ts";
 import { withWorkloads } from "./with-workloads.ts";
 
 /** `aether run FILE`. */
 export const run: Run = async (call, shell) => {
   const parsed = await readWorkloadFile(call.arg("file"), call.text("name"), shell.env);
+  warn(shell, parsed.warnings);
   await (call.switched("dry-run") ? dryRun : declare)(parsed, call, shell);
   return exit.done;
 };
@@ -26,6 +29,7 @@ const declare = (parsed: ParsedWorkload, call: Invocation, shell: Shell): Promis
   withWorkloads(call, shell, async (connection) => {
     const [{ api }, { name }] = [connection, parsed];
     const spec = await pinnedSpec(parsed, connection, shell, true);
+    await warnOfUnknownNames(connection, shell, [{ name, spec }], spec.tenant);
     let written = await api.call<Written>("PUT", apiPaths.workloads.declare(name), {
       body: { spec },
       idempotencyKey: randomUUID(),
@@ -40,13 +44,16 @@ const declare = (parsed: ParsedWorkload, call: Invocation, shell: Shell): Promis
 
 /** Without a cluster it checks the file alone. */
 async function dryRun(parsed: ParsedWorkload, call: Invocation, shell: Shell): Promise<void> {
-  const { name } = parsed;
+  const { name, warnings = [] } = parsed;
   if ((await readContexts(shell.home)).contexts.length === 0) {
     await checkLocalArtifact(parsed);
-    return printResult(call, shell, { name }, `the file of ${name} is valid; there is no cluster to compare it with`);
+    const { spec, sources } = unpinned(parsed);
+    const words = `${previewText(spec, sources)}\nthe file of ${name} is valid; there is no cluster to compare it with`;
+    return printResult(call, shell, { name, spec, sources, warnings }, words);
   }
   await withWorkloads(call, shell, async (connection) => {
     const spec = await pinnedSpec(parsed, connection, shell, false);
+    const unknown = await warnOfUnknownNames(connection, shell, [{ name, spec }], spec.tenant);
     const before = await readWorkload(connection.api, name).catch((error: unknown) => {
       if (error instanceof Failure && error.reason === "not_found" && !error.message.startsWith("there is nothing at "))
         return null;
@@ -55,7 +62,7 @@ async function dryRun(parsed: ParsedWorkload, call: Invocation, shell: Shell): P
     const changes = before === null ? [] : changedFields(before.spec, spec);
     const update =
       changes.length === 0 ? `has this spec already, and is ${before?.state}` : `would be updated: ${changes.join(", ")}`;
-    const words = `${factLines(specFacts(spec))}\n${name} ${before === null ? "would be created" : update}`;
-    printResult(call, shell, { name, exists: before !== null, changes, spec }, words);
+    const words = `${previewText(spec)}\n${name} ${before === null ? "would be created" : update}`;
+    printResult(call, shell, { name, exists: before !== null, changes, spec, warnings: [...warnings, ...unknown] }, words);
   });
 }

@@ -21,7 +21,7 @@ const pairs = (labels: WorkloadSpec["labels"], sign = "="): string[] => Object.e
 const fileText = (file: Template["image"]): string | undefined =>
   file && ("reference" in file ? file.reference : `${file.name} (${file.digest.slice(0, 19)})`);
 
-const commandText = (words: readonly string[]): string =>
+export const commandText = (words: readonly string[]): string =>
   words.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : quoted(word))).join(" ");
 
 export function specFacts({ type, schedule, tenant, labels, priority, spread, constraints, template }: WorkloadSpec): Facts {

@@ -118,6 +118,24 @@ describe("workloads", { timeout: 180_000 }, () => {
     expect((await aether("workload stop helo", 3)).stderr).toContain("did you mean hello?");
   });
 
+  it("are shown by a dry run, with a warning of what is probably not meant", async () => {
+    const text = 'command = "sleep 9"\nuses = ["helo"]\n[environment]\nA = "${secrets:no/such}"\nreplicas = 3';
+    const { stdout, stderr } = await aether(`run ${write("slipped.toml", text)} --dry-run`);
+    expect(stdout).toMatch(/^instances +1$[^]*^ +replicas=3$/m);
+    expect(stderr).toMatch(/replicas stands in environment.*\n.*no secret no\/such.*\n.*did you mean hello\?/);
+  });
+
+  it("that are alive and not ready say why, and run on", async () => {
+    const check = '[readiness]\ncommand = "echo no database >&2; exit 2"\ninterval = "200ms"\ngrace = "0s"\nfailures = 1';
+    const why = "its readiness check failed: the command exited with code 2: no database";
+    expect((await run("unready", `command = "exec sleep 600"\ncpu = 0.01\n${check}`, 5)).stderr).toContain(
+      `is not ready: ${why}`,
+    );
+    expect(await show("unready")).toMatchObject({ ready: 0, instances: [{ state: "running", restarts: 0, message: why }] });
+    expect((await aether("workload history unready")).stdout).toContain("no database");
+    await aether("workload remove unready --purge --yes");
+  });
+
   it("wait with their reasons, until a node fits", async () => {
     const { stderr } = await run("picky", 'type = "job"\ncommand = ["true"]\nconstraints.classes = ["gpu"]', 5);
     expect(stderr).toMatch(/class: 3 nodes do not match\nit is tried again/);

@@ -1,0 +1,37 @@
+/** What a blueprint would run. */
+import { declaredJob } from "@aether/core/blueprint/job";
+import type { Blueprint } from "@aether/core/blueprint/parse";
+import { isHttp, routeText, type Route } from "@aether/core/routing/spec";
+import { previewText, unpinned, type Unpinned } from "../workload/preview.ts";
+
+export interface Previewed extends Unpinned {
+  readonly name: string;
+  readonly routes: readonly Route[];
+}
+
+export function previewOf({ tenant, services, jobs = [] }: Blueprint): readonly Previewed[] {
+  const ofServices = services.map(({ name, workload, settings, content: { routes } }) => {
+    const { spec, sources } = unpinned(workload);
+    return { name, spec: { ...spec, replicas: settings.instances }, sources, routes };
+  });
+  const ofJobs = jobs.map((job) => {
+    const { spec, sources } = unpinned(job.workload);
+    return { ...declaredJob(job, spec), sources, routes: [] };
+  });
+  return [...ofServices, ...ofJobs].map((one) => ({ ...one, spec: { ...one.spec, ...(tenant !== undefined && { tenant }) } }));
+}
+
+/** Each part ends with an empty line. */
+export const blueprintText = (all: readonly Previewed[]): string =>
+  all
+    .map(({ name, spec, sources, routes }) => {
+      const routed = routes.map((route) => routeText(route) + (isHttp(route) && route.tls !== undefined ? " with TLS" : ""));
+      return `${name}\n${previewText(spec, { ...sources, routes: routed.join(", ") }).replaceAll(/^(?=.)/gm, "  ")}\n`;
+    })
+    .join("");
+
+/** Of the file alone, each with the name of its service or job. */
+export const fileWarnings = ({ warnings, services, jobs = [] }: Blueprint): readonly string[] => [
+  ...warnings,
+  ...[...services, ...jobs].flatMap(({ name, workload }) => (workload.warnings ?? []).map((warning) => `${name}: ${warning}`)),
+];
