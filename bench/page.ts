@@ -4,7 +4,7 @@ import { join, relative } from "node:path";
 import { agentsBlock } from "./agents/tables.ts";
 import { auctionsBlock } from "./auctions/tables.ts";
 import { writeCurves } from "./curves.ts";
-import { namesBlock } from "./names/tables.ts";
+import { addressesBlock, namesBlock } from "./names/tables.ts";
 import { fencingBlock } from "./fencing/tables.ts";
 import { loadResult, type PartName, type PointsData, type Results, type Saved } from "./results.ts";
 import { machinesBlock } from "./machines/tables.ts";
@@ -49,6 +49,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   telemetry: telemetryBlock,
   fencing: fencingBlock,
   names: namesBlock,
+  addresses: addressesBlock,
   volumes: volumesBlock,
   deploy: deployBlock,
   scaling: scalingBlock,

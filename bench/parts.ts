@@ -13,6 +13,7 @@ import { measureGuards } from "./guards.ts";
 import { measureLists } from "./lists.ts";
 import { measureMachines } from "./machines/measure.ts";
 import { measureMemory } from "./memory.ts";
+import { measureAddresses } from "./names/addresses.ts";
 import { measureNames } from "./names/measure.ts";
 import { measureCommits, measureReads } from "./points.ts";
 import { measureReplay } from "./replay.ts";
@@ -137,6 +138,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 0.5,
     scene: null,
     measure: measureNames,
+  }),
+  part({
+    name: "addresses",
+    about: "requests to a service's lasting address, by the kernel and by the relay, beside direct ones (needs root, nft, nginx and wrk)",
+    minutes: 1.6,
+    quickMinutes: 0.4,
+    scene: null,
+    measure: measureAddresses,
   }),
   part({
     name: "volumes",

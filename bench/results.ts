@@ -5,7 +5,7 @@ import type { AgentsData } from "./agents/figures.ts";
 import type { AuctionsData } from "./auctions/figures.ts";
 import type { DeployData } from "./deploy/tables.ts";
 import type { FencingData } from "./fencing/figures.ts";
-import type { NamesData } from "./names/figures.ts";
+import type { AddressesData, NamesData } from "./names/figures.ts";
 import type { MachinesData } from "./machines/tables.ts";
 import type { DashboardData } from "./dashboard/tables.ts";
 import type { SecretsData } from "./secrets/tables.ts";
@@ -240,6 +240,7 @@ export interface Results {
   readonly telemetry: TelemetryData;
   readonly fencing: FencingData;
   readonly names: NamesData;
+  readonly addresses: AddressesData;
   readonly volumes: VolumesData;
   readonly deploy: DeployData;
   readonly scaling: ScalingData;

@@ -15,3 +15,6 @@ export interface NamesData {
   /** Milliseconds from SIGKILL until another node's resolver leaves the instance out. */
   readonly deaths: Readonly<Record<"instance" | "node", readonly number[]>>;
 }
+
+/** Requests a second in each round. */
+export type AddressesData = readonly ({ readonly load: string } & Readonly<Record<"direct" | "kernel" | "relay", readonly number[]>>)[];

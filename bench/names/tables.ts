@@ -1,8 +1,8 @@
 /** The figures of names as markdown, and the goals judged from them. Pure. */
-import { atMost, targetsTable } from "../goals.ts";
+import { atLeast, atMost, targetsTable } from "../goals.ts";
 import { median } from "../statistics.ts";
 import { fixed, markdown } from "../markdown.ts";
-import type { Load, NamesData } from "./figures.ts";
+import type { AddressesData, Load, NamesData } from "./figures.ts";
 
 const typical = (loads: readonly Load[], figure: keyof Load): number => median(loads.map((load) => load[figure]));
 
@@ -25,5 +25,19 @@ export function namesBlock({ services, pace, sides, deaths }: NamesData): string
     `A records of ${services} services, asked by dnsperf. Medians of the rounds.`,
     markdown([["resolver", "answers a second, flat out", "p99 ms there", "paced p50 ms", "paced p99 ms", "lost"], ...loads]),
     markdown([["SIGKILL of", "samples", "median ms", "worst ms"], ...times]),
+  ].join("\n\n");
+}
+
+export function addressesBlock(data: AddressesData): string {
+  const rows = data.map(({ load, direct, kernel, relay }) => {
+    const ratio = (rates: readonly number[]): number => median(rates.map((rate, round) => rate / (direct[round] ?? 0)));
+    return { load, direct: median(direct), kernel: ratio(kernel), relay: ratio(relay) };
+  });
+  return [
+    targetsTable(rows.map(({ load, kernel }) => atLeast(`the kernel's path, % of direct: ${load}`, 100 * kernel, 90))),
+    markdown([
+      ["load", "direct, requests a second", "kernel, of direct", "relay, of direct"],
+      ...rows.map(({ load, direct, kernel, relay }) => [load, fixed(direct, 0), fixed(kernel, 2), fixed(relay, 2)]),
+    ]),
   ].join("\n\n");
 }

@@ -7,6 +7,7 @@ import { controlSocket, tableFile, type RelayTable } from "./table.ts";
 const guardScript = `trap '' HUP
 data=$1
 shift
+echo -1000 2>/dev/null >/proc/self/oom_score_adj
 while [ -d "$data" ]; do "$@" 2>proxy.log; sleep 0.2; done
 `;
 const startMs = 20_000;

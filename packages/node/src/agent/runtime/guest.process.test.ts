@@ -1,4 +1,5 @@
 /** The runtimes on a kernel of their own. Each story is a new process, like an agent after a restart, and builds on those before it. */
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -21,13 +22,19 @@ const stories: Record<Story, string> = {
   refusals: "a file that is no image is named, and so is a program that a Docker archive lacks",
   vlans: "tenants reach their own VLAN only, also after a neighbour is removed",
   names: "a container resolves only its tenant's names, also after a restart of the agent; a process gets its resolv.conf back",
+  addresses: "a container reaches processes and containers by their short names, and another tenant's does not",
   lvm: "LVM volumes are limited, grow, come back and start blank",
   zfs: "ZFS datasets are limited, grow and come back",
 };
 
 /** Emulated, these take more than half of the time. */
-const slowest = ["oom", "killed", "unusedImages", "registry", "refusals", "vlans"];
+const slowest = ["oom", "killed", "unusedImages", "registry", "refusals", "vlans", "addresses"];
 const leftOut = process.env["AETHER_TESTS"] === "short" ? slowest : [];
+
+/** The guest's disk has no nft, so it gets this computer's. */
+const lendNft = `mkdir -p nft/lib; [ -x /usr/sbin/nft ] || exit 0
+cp /usr/sbin/nft $(ldd /usr/sbin/nft | grep -o '=> /[^ ]*' | cut -c4- | grep -v /libc.so) nft/lib
+echo 'LD_LIBRARY_PATH=/payload/nft/lib exec /payload/nft/lib/nft "$@"' | sed '1i #!/bin/sh' >nft/nft; chmod +x nft/nft`;
 
 describe.skipIf(guestObstacle() !== null || !hasRegistry())("in a Debian guest", { timeout: 660_000 }, () => {
   let folder: string;
@@ -40,9 +47,10 @@ describe.skipIf(guestObstacle() !== null || !hasRegistry())("in a Debian guest",
     registry = await startRegistry(folder);
     const { latest } = await pushArchive(registry, "web", join(folder, "image.tar"));
     writeFileSync(join(folder, "reference"), `${registry.host}/web@${latest}`);
+    execFileSync("sh", ["-ec", lendNft], { cwd: folder });
     guest = await bootGuest({
       folder,
-      programs: [join(import.meta.dirname, "testing/in-guest/stories.ts")],
+      programs: ["testing/in-guest/stories.ts", "../addresses/testing/relay-main.ts"].map((path) => join(import.meta.dirname, path)),
       ports: [registry.port],
     });
   }, 900_000);

@@ -1,10 +1,17 @@
 import { execFileSync, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MiB } from "@aether/core/workload-spec/testing/specs";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { agentFolder } from "../../../configuration/agent-folder.ts";
 import { freePort } from "../../../testing/cluster-harness.ts";
+import { clearAddresses } from "../../addresses/kernel.ts";
+import { Rig } from "../../addresses/testing/rig.ts";
+import { NodeResolver } from "../../names/node-resolver.ts";
 import { Launcher } from "../launcher.ts";
 import type { Task } from "../runtime.ts";
 import { dataDirOf, noInputs } from "../testing/task.ts";
@@ -127,6 +134,29 @@ describe.skipIf(!canRunGuests)("QEMU", () => {
       expect(readFileSync(join(folder("root"), "disk.raw")).includes("kept2")).toBe(true);
       expect(readFileSync(join(folder("more"), "disk.qcow2")).includes("kept2")).toBe(true);
     });
+  });
+
+  it("gives a machine the lasting address of a service, and as root its names", async () => {
+    const server = createServer((_asked, answer) => answer.end("the api\n")).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const [dataDir, isRoot] = [folder("agent"), process.getuid?.() === 0];
+    const rig = new Rig(dataDir);
+    const log = { info: () => undefined, warn: () => undefined };
+    const resolver = new NodeResolver({ folder: agentFolder(dataDir), key: dataDir, log, upstreams: [], zone: rig.directory.zone });
+    vi.stubEnv("AETHER_VM_NETWORK", "");
+    onTestFinished(async () => {
+      vi.stubEnv("AETHER_VM_NETWORK", "isolated");
+      await Promise.all([rig.addresses.close(), resolver.close(), server.close()]);
+      await clearAddresses(dataDir);
+    });
+    await rig.set("api", "http", [[10_000, { host: "127.0.0.1", port: (server.address() as AddressInfo).port }]]);
+    const byNames = "wget -qO- http://api:8000/; nslookup -type=a api-r1.service.aether 10.0.2.3";
+    const script = `ifconfig eth0 10.0.2.15; route add default gw 10.0.2.2; wget -qO- http://\${services:api}/; ${isRoot ? byNames : ""}`;
+    const plain = guest({ command: ["sh", "-c", script], uses: ["api"], references: true });
+    const task = { ...plain, ...(await rig.addresses.attach(plain)), resolver: (await resolver.attach(plain))! };
+    await boot(newAgent(task), task);
+    await exitOf(newAgent(task), task);
+    expect(logOf(task)).toMatch(isRoot ? /the api\s+the api[^]*api-r1.service.aether\s+Address: 127.0.0.1/ : /the api/);
   });
 
   it("tells a kernel panic as a failure", async () => {

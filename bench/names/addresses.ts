@@ -1,0 +1,14 @@
+/** The part `addresses`. The method is in docs/speed.md. */
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { toolEnvironment } from "@aether/node/agent/runtime/tool";
+import type { Stage } from "../stage.ts";
+import type { AddressesData } from "./figures.ts";
+
+export async function measureAddresses({ options: { quick } }: Stage): Promise<AddressesData> {
+  const [rounds, seconds] = quick ? ["2", "1"] : ["5", "2"];
+  const node = [process.execPath, join(import.meta.dirname, "addresses-node.ts"), rounds, seconds];
+  const { stdout } = await promisify(execFile)("unshare", ["--net", ...node], { env: toolEnvironment() });
+  return JSON.parse(stdout) as AddressesData;
+}
