@@ -141,7 +141,8 @@ export const parts: readonly Part[] = [
   }),
   part({
     name: "addresses",
-    about: "requests to a service's lasting address, by the kernel and by the relay, beside direct ones (needs root, nft, nginx and wrk)",
+    about:
+      "requests to a service's lasting address, by the kernel and by the relay, beside direct ones (needs root, nft, nginx and wrk)",
     minutes: 1.6,
     quickMinutes: 0.4,
     scene: null,

@@ -17,4 +17,6 @@ export interface NamesData {
 }
 
 /** Requests a second in each round. */
-export type AddressesData = readonly ({ readonly load: string } & Readonly<Record<"direct" | "kernel" | "relay", readonly number[]>>)[];
+export type AddressesData = readonly ({ readonly load: string } & Readonly<
+  Record<"direct" | "kernel" | "relay", readonly number[]>
+>)[];

@@ -82,7 +82,7 @@ export const runKeys = {
     is.names(Name, 32),
     '["db"]',
     "none",
-    "Services whose addresses it gets as [variables](names.md#addresses-in-the-environment).",
+    "Services that it reaches at their [lasting addresses](names.md#lasting-addresses).",
   ),
   dns: key(is.truth, "false", "`true`", "Whether it gets [the cluster's resolver](names.md) in place of the node's."),
   environment: withSecrets(key(is.variables, '{ LOG_LEVEL = "info" }', "none", "Environment variables.")),

@@ -26,7 +26,13 @@ const rowOf = (port: number, more: Partial<AddressRow> = {}): AddressRow => ({
   ...more,
 });
 const taskOf = (port = 0, kind: "process" | "vm" = "process") =>
-  ({ id: "api.0.a", tenant: null, host, ports: { main: port }, template: specOf({}, { kind, ports: [main] }).template }) as unknown as Task;
+  ({
+    id: "api.0.a",
+    tenant: null,
+    host,
+    ports: { main: port },
+    template: specOf({}, { kind, ports: [main] }).template,
+  }) as unknown as Task;
 
 async function answering(status: number, address = host): Promise<number> {
   const server = createServer((_asked, answer) => answer.writeHead(status).end()).listen(0, address);
@@ -72,7 +78,9 @@ it.each([
   const names = ["stable", "candidate"];
   const row = rowOf(80, { sides: names.map((workload, at) => ({ workload, weight: weights[at]! })) });
   const binding = { ...newBinding("key", "nat", taskOf(), "api"), relayPorts: { "80/tcp": 32_001 } };
-  const [forward] = forwardsOf(binding, row, "nat", (name) => (ready.includes(name) ? [endpointOf("a.0.a", endpointRow(names.indexOf(name) + 1))] : []));
+  const [forward] = forwardsOf(binding, row, "nat", (name) =>
+    ready.includes(name) ? [endpointOf("a.0.a", endpointRow(names.indexOf(name) + 1))] : [],
+  );
   expect(forward?.sides.flatMap(({ instances }) => instances.map(({ port }) => port))).toEqual(ports);
 });
 
@@ -109,5 +117,7 @@ describe("an instance that is to stop", () => {
 });
 
 it("a service's name wins over the node's hosts file, whose other names stay", () => {
-  expect(hostsText("127.0.0.1 localhost DB # mine\n10.0.0.1 db\n", { db: "240.1.1.1" })).toBe("127.0.0.1 localhost\n240.1.1.1 db\n");
+  expect(hostsText("127.0.0.1 localhost DB # mine\n10.0.0.1 db\n", { db: "240.1.1.1" })).toBe(
+    "127.0.0.1 localhost\n240.1.1.1 db\n",
+  );
 });

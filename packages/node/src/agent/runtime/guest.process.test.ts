@@ -50,7 +50,9 @@ describe.skipIf(guestObstacle() !== null || !hasRegistry())("in a Debian guest",
     execFileSync("sh", ["-ec", lendNft], { cwd: folder });
     guest = await bootGuest({
       folder,
-      programs: ["testing/in-guest/stories.ts", "../addresses/testing/relay-main.ts"].map((path) => join(import.meta.dirname, path)),
+      programs: ["testing/in-guest/stories.ts", "../addresses/testing/relay-main.ts"].map((path) =>
+        join(import.meta.dirname, path),
+      ),
       ports: [registry.port],
     });
   }, 900_000);

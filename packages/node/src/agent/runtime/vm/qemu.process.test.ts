@@ -142,7 +142,13 @@ describe.skipIf(!canRunGuests)("QEMU", () => {
     const [dataDir, isRoot] = [folder("agent"), process.getuid?.() === 0];
     const rig = new Rig(dataDir);
     const log = { info: () => undefined, warn: () => undefined };
-    const resolver = new NodeResolver({ folder: agentFolder(dataDir), key: dataDir, log, upstreams: [], zone: rig.directory.zone });
+    const resolver = new NodeResolver({
+      folder: agentFolder(dataDir),
+      key: dataDir,
+      log,
+      upstreams: [],
+      zone: rig.directory.zone,
+    });
     vi.stubEnv("AETHER_VM_NETWORK", "");
     onTestFinished(async () => {
       vi.stubEnv("AETHER_VM_NETWORK", "isolated");

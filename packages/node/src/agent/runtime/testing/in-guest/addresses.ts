@@ -36,7 +36,8 @@ export async function addresses(): Promise<void> {
   for (const task of [site, caller, stranger]) await launch(task);
   await untilMatch(() => sh(`wget -qO- http://${node}:18081/ || :`), /Hello/);
 
-  const fetchAll = (hosts: readonly string[]) => `for host in ${hosts.join(" ")}; do busybox timeout 20 busybox wget -qO- http://$host:8000/; done`;
+  const fetchAll = (hosts: readonly string[]) =>
+    `for host in ${hosts.join(" ")}; do busybox timeout 20 busybox wget -qO- http://$host:8000/; done`;
   assert.match(await outputOf(caller, fetchAll(["db", "api", "site"])), /^a process\na process\n.*Hello from a container/s);
   assert.equal(await outputOf(stranger, fetchAll(Object.values(caller.hosts ?? {}))), "");
 
