@@ -109,6 +109,7 @@ ${values.join("\n")}
   case "$typed" in
 ${[...last, ...next].join("\n")}
   esac
+  case "$word" in -*) words="$flags" ;; esac
   COMPREPLY=($(compgen -W "$words" -- "$word"))
   [ "\${#COMPREPLY[@]}" -gt 0 ] || COMPREPLY=($(compgen -W "$flags" -- "$word"))
   ${noSpaceAfterSlash}

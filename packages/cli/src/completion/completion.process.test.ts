@@ -56,18 +56,18 @@ describe("completion in bash", () => {
 
   it("asks for names that only files and clusters know", () => {
     expect(tab("aether context use st")).toEqual(["staging"]);
+    expect(tab("aether context use ")).toEqual(["prod", "staging"]);
     expect(tab("aether cluster status --context p")).toEqual(["prod"]);
     expect(tab(`aether run ${home}/con`)).toEqual([join(home, "config.toml")]);
   });
 
   it("does the same in zsh, where it is installed", () => {
-    const words = ["aether", "context", "use", "st"];
     const script = [
       "autoload -U compinit && compinit -D -u",
       "source <(aether completion zsh)",
       // As zsh's own emulation of bash calls it.
-      `tab() { emulate -L sh; setopt kshglob noshglob braceexpand; COMP_WORDS=(${words.join(" ")}); COMP_CWORD=3; _aether_words; }`,
-      `tab; print -l -- "\${COMPREPLY[@]}"`,
+      `tab() { emulate -L sh; setopt kshglob noshglob braceexpand; COMP_WORDS=(aether context use $1); COMP_CWORD=3; _aether_words; }`,
+      `for typed in st --c; do tab $typed; print -l -- "\${COMPREPLY[@]}"; done`,
     ].join("\n");
     const run = spawnSync("zsh", ["-f", "-c", script], { env, encoding: "utf8" });
     if (run.error !== undefined) return console.warn("skipped: zsh is not installed");
