@@ -1,0 +1,216 @@
+/**
+ * The journey: the reference application (docs/build-an-application.md) lives through what an application meets, while a visitor writes and
+ * reads back through an entrance. Only what that visitor or a program inside a workload sees is asserted. The steps build on each other.
+ */
+import { createHash, createHmac } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { BackupTaken } from "../context/api.ts";
+import { makeTestBundle } from "../testing/releases.ts";
+import { canRunGuestbook } from "./testing/guestbook.ts";
+import { Journey } from "./testing/journey.ts";
+import { Visitor, type Visit } from "./testing/visitor.ts";
+
+const patiently = { timeout: 150_000, interval: 200 };
+const hasDigest = (algorithm: string) => (visit: Visit) =>
+  visit.digest === createHash(algorithm).update(visit.text).digest("hex");
+const isSigned = (key: string) => (visit: Visit) =>
+  visit.signature === createHmac("sha256", key).update(visit.text).digest("hex");
+
+let journey: Journey;
+let visitor: Visitor;
+/** It has the database's volume, and the visitor's entrance. */
+let home = "";
+let hasFailed = false;
+
+/** The next visits that succeed. */
+async function nextVisits(count: number): Promise<readonly Visit[]> {
+  const from = visitor.visits.length + 1;
+  await expect.poll(() => visitor.visits.length, patiently).toBeGreaterThanOrEqual(from + count);
+  return visitor.visits.slice(from, from + count);
+}
+
+/** Waits for ten visits in a row of which this is true. */
+async function untilAll(holds: (visit: Visit) => boolean): Promise<void> {
+  await expect.poll(async () => (await nextVisits(10)).every(holds), patiently).toBe(true);
+}
+
+/** The numbers of the API's instances that answer. */
+async function apiSlots(): Promise<readonly string[]> {
+  const answers = await Promise.all(Array.from({ length: 12 }, () => visitor.get("/api/alive")));
+  return [...new Set(answers.map((instance) => instance.split(".")[1] ?? ""))].toSorted();
+}
+
+/** Waits until the visitor is served again, and forgets the requests that were lost until then. */
+async function forgiveOutage(): Promise<void> {
+  const isSteady = async (): Promise<boolean> => {
+    visitor.lost.length = 0;
+    await nextVisits(20);
+    return visitor.lost.length === 0;
+  };
+  await expect.poll(isSteady, patiently).toBe(true);
+}
+
+/** A step may lose no request, and no acknowledged write. */
+function step(title: string, act: () => Promise<void>): void {
+  it(title, { timeout: 400_000 }, async () => {
+    if (hasFailed) throw new Error("an earlier step has failed");
+    hasFailed = true;
+    await act();
+    await nextVisits(5);
+    hasFailed = false;
+    expect(visitor.lost.splice(0)).toEqual([]);
+    expect(await visitor.missing()).toEqual([]);
+  });
+}
+
+function releases(): void {
+  step("the first deployment brings all services up in their order", async () => {
+    await journey.setSecret("db", "a pass'word $1");
+    await journey.setSecret("key", "first");
+    // Without root the name depends on the machine's user namespaces, so the example has the reference.
+    if (process.getuid?.() === 0) journey.editFile("nginx.conf", "${services:api}", "api:8000");
+    await journey.deploy();
+    home = await journey.nodeOf("db");
+    visitor = new Visitor(await journey.entranceOf(home));
+    const [visit] = await nextVisits(1);
+    expect(visit).toMatchObject({ version: "1", page: expect.stringContaining("<h1>Guestbook</h1>") });
+    expect([hasDigest("sha256")(visit!), isSigned("first")(visit!)]).toEqual([true, true]);
+  });
+
+  step("a canary of the API gets its share of nginx's requests, after its migration", async () => {
+    journey.editFile("api/app.py", 'VERSION = "1"', 'VERSION = "2"');
+    journey.editFile("api/app.py", "(text, digest) values (%s, %s)", "(text, digest, at) values (%s, %s, now())");
+    journey.editFile("api/schema.sql", /$/, "alter table entries add column if not exists at timestamptz;\n");
+    journey.editBlueprint("api", () => ({
+      deployment: { strategy: "canary", hold: "1s", steps: [{ percent: 50, observe: "1h" }] },
+    }));
+    await journey.deploy("");
+    await expect.poll(async () => new Set((await nextVisits(20)).map(({ version }) => version)).size, patiently).toBe(2);
+    await journey.aether("deploy promote --full");
+    await untilAll(({ version }) => version === "2");
+    journey.editBlueprint("api", () => ({ deployment: { strategy: "immediate" } }));
+    await expect.poll(() => journey.aether("deploy history api"), patiently).toMatch(/api\.2 .* completed/);
+  });
+
+  step("a migration that fails stops the release", async () => {
+    journey.editFile("api/app.py", 'VERSION = "2"', 'VERSION = "3"');
+    journey.editFile("api/schema.sql", /$/, "alter table nowhere add column x text;\n");
+    expect(await journey.deploy("--wait", 1)).toContain('relation "nowhere" does not exist');
+    expect(visitor.visits.filter(({ version }) => version === "3")).toEqual([]);
+    journey.editFile("api/app.py", 'VERSION = "3"', 'VERSION = "2"');
+    journey.editFile("api/schema.sql", /.*nowhere.*\n/, "");
+  });
+
+  step("the jar is released rolling, and Redis blue-green", async () => {
+    const rolling = { strategy: "rolling", batch: 50, observe: "1s", hold: "1s" };
+    journey.editBlueprint("digest", () => ({ environment: { ALGORITHM: "SHA-512" }, deployment: rolling }));
+    journey.editBlueprint("cache", () => ({ memory: "96MiB", deployment: { strategy: "blue-green", hold: "1s" } }));
+    const from = visitor.visits.length;
+    await journey.deploy();
+    await untilAll(hasDigest("sha512"));
+    // The new Redis counts from the start.
+    expect(visitor.visits.slice(from).map(({ hits }) => hits)).toContain(1);
+  });
+
+  step("an A/B test shows the new page to who asks for it, and then to all", async () => {
+    journey.editFile("site/public/index.html", "<h1>Guestbook", "<h1>Welcome");
+    journey.editBlueprint("front", () => ({ deployment: { strategy: "ab", header: "x-beta=yes", hold: "1s" } }));
+    await journey.deploy("");
+    await expect.poll(() => visitor.get("/", { "x-beta": "yes" }), patiently).toContain("Welcome");
+    expect((await nextVisits(5)).filter(({ page }) => page.includes("Welcome"))).toEqual([]);
+    await journey.aether("deploy promote --full");
+    await untilAll(({ page }) => page.includes("Welcome"));
+    await expect.poll(() => journey.aether("deploy history front"), patiently).toMatch(/front\.2 .* completed/);
+  });
+
+  step("PostgreSQL is released in place, and only its own restart costs requests", async () => {
+    journey.editBlueprint("db", ({ command }) => ({ command: [...(command as string[]), "-c", "max_connections=77"] }));
+    await journey.deploy();
+    await forgiveOutage();
+    expect((await journey.operator.run("exec", "api", "--", "psql", "-Atc", "show max_connections")).stdout).toBe("77\n");
+  });
+}
+
+function operations(): void {
+  step("scaling brings a third API to the visitor, and takes it away", async () => {
+    await journey.aether("scale api --instances 3");
+    await expect.poll(apiSlots, patiently).toEqual(["0", "1", "2"]);
+    await journey.aether("scale api --instances 2");
+    await expect.poll(apiSlots, patiently).toEqual(["0", "1"]);
+  });
+
+  step("a changed secret reaches every instance", async () => {
+    await journey.setSecret("key", "second");
+    await untilAll(isSigned("second"));
+  });
+
+  step("a drain moves all that can move", async () => {
+    const cache = await journey.nodeOf("cache");
+    const node = cache === home ? (home === "n1" ? "n2" : "n1") : cache;
+    await journey.aether(`node drain ${node}`);
+    expect(await journey.nodeOf("cache")).not.toBe(node);
+    await nextVisits(10);
+    await journey.aether(`node undrain ${node}`);
+  });
+
+  step("the nightly job dumps what was written, and the dump can be fetched afterwards", async () => {
+    const written = visitor.visits.at(-1)!;
+    journey.editBlueprint("nightly", () => ({ schedule: "*/5 * * * * *" }));
+    await journey.deploy();
+    const dump = join(journey.operator.folder, "guestbook.sql");
+    const fetch = async (): Promise<string> =>
+      (await journey.operator.run("cp", "nightly:dumps/guestbook.sql", dump)).code === 0 ? readFileSync(dump, "utf8") : "";
+    await expect.poll(fetch, { ...patiently, interval: 2_000 }).toContain(written.digest);
+    journey.editBlueprint("nightly", () => ({ schedule: "30 2 * * *" }));
+    await journey.deploy();
+  });
+
+  step("a restore brings the earlier release back, and leaves the database alone", async () => {
+    const { commit } = await journey.operator.json<BackupTaken>("backup", "trigger");
+    journey.editFile("api/app.py", 'VERSION = "2"', 'VERSION = "4"');
+    await journey.deploy();
+    await untilAll(({ version }) => version === "4");
+    await journey.aether(`backup restore ${commit} --yes`);
+    await untilAll(({ version }) => version === "2");
+    await expect.poll(() => journey.aether("apps"), patiently).not.toContain("deploying");
+  });
+}
+
+function failures(): void {
+  step("the leader dies", async () => {
+    const leader = await journey.leader();
+    await journey.operator.killMember(leader);
+    await journey.aether("settings set motto still-here");
+    await nextVisits(10);
+    await journey.aether("cluster start");
+  });
+
+  step("a node dies, and the application serves again without it", async () => {
+    const nodes = [await journey.nodeOf("api"), await journey.nodeOf("cache"), "n1", "n2"];
+    const node = nodes.find((one) => one !== home)!;
+    await journey.killNode(node);
+    await forgiveOutage();
+    await expect.poll(apiSlots, patiently).toEqual(["0", "1"]);
+    await forgiveOutage();
+    await journey.aether("cluster start");
+  });
+
+  step("the members are upgraded one after another", async () => {
+    const { file } = await makeTestBundle(journey.operator.folder, "99.0.0");
+    await journey.aether(`cluster upgrade --yes --to ${file}`);
+    await nextVisits(10);
+  });
+}
+
+describe.skipIf(!canRunGuestbook)("the guestbook's journey", () => {
+  beforeAll(() => (journey = new Journey()).begin(), 240_000);
+  afterAll(async () => {
+    await visitor?.leave();
+    await journey.operator.dispose();
+  });
+  releases();
+  operations();
+  failures();
+});

@@ -1,0 +1,77 @@
+/** The guestbook's operator, on the cluster of `npm start`: a copy of the application's folder to edit, and the ways to harm the cluster. */
+import { execFileSync } from "node:child_process";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { userInfo } from "node:os";
+import { join } from "node:path";
+import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
+import type { EntranceShown } from "@aether/core/entrance/routes";
+import { endWorkIn } from "@aether/node/configuration/agent-folder";
+import { parse, stringify } from "smol-toml";
+import { expect } from "vitest";
+import { Operator } from "../../testing/operator.ts";
+import { guestbookFolder, postgresPrograms } from "./guestbook.ts";
+
+type Table = Record<string, unknown>;
+
+export class Journey {
+  readonly operator = new Operator("local", readFileSync(join(guestbookFolder, "../../clusters/start.toml"), "utf8"));
+  readonly folder = join(this.operator.folder, "guestbook");
+  readonly blueprint = join(this.folder, "blueprint.toml");
+
+  async begin(): Promise<void> {
+    cpSync(guestbookFolder, this.folder, { recursive: true });
+    const build = "javac -d classes digest/Digest.java && jar -cfe digest.jar Digest -C classes .";
+    execFileSync("sh", ["-c", build], { cwd: this.folder });
+    const { uid, username } = userInfo();
+    Object.assign(this.operator.env, { DB_USER: uid === 0 ? "nobody" : username, DB_PROGRAMS: postgresPrograms });
+    await this.aether(`cluster bootstrap --config ${this.operator.file}`);
+    await this.aether("entrance open --all");
+  }
+
+  /** Resolves with all that it has printed. */
+  async aether(line: string, code = 0): Promise<string> {
+    const { stdout, stderr, ...ended } = await this.operator.run(...line.split(" "));
+    expect(ended.code, `aether ${line}\n${stdout}${stderr}`).toBe(code);
+    return stdout + stderr;
+  }
+
+  deploy = (flags = "--wait", code = 0): Promise<string> => this.aether(`deploy ${this.blueprint} ${flags}`.trim(), code);
+
+  async setSecret(name: string, value: string): Promise<void> {
+    writeFileSync(join(this.operator.folder, "secret"), value);
+    await this.aether(`secret set guestbook/${name} @${join(this.operator.folder, "secret")}`);
+  }
+
+  editFile(path: string, from: string | RegExp, to: string): void {
+    const text = readFileSync(join(this.folder, path), "utf8");
+    expect(text).toMatch(from);
+    writeFileSync(join(this.folder, path), text.replace(from, to));
+  }
+
+  /** Sets keys of a service or job in the blueprint. */
+  editBlueprint(name: string, keys: (now: Table) => Table): void {
+    const blueprint = parse(readFileSync(this.blueprint, "utf8")) as Record<"services" | "jobs", Table[]>;
+    const found = [...blueprint.services, ...blueprint.jobs].find((one) => one["name"] === name)!;
+    Object.assign(found, keys(found));
+    writeFileSync(this.blueprint, stringify(blueprint));
+  }
+
+  /** The node of a workload's first instance, as the instance itself knows it. */
+  nodeOf = async (workload: string): Promise<string> => (await this.aether(`exec ${workload} -- printenv AETHER_NODE`)).trim();
+
+  async entranceOf(node: string): Promise<string> {
+    const { entrances } = await this.operator.json<{ entrances: EntranceShown[] }>("entrance", "list");
+    return entrances.find((one) => one.node === node)?.url ?? "";
+  }
+
+  leader = async (): Promise<string> => (await this.operator.json<{ leader: string }>("cluster", "status")).leader;
+
+  /** Its member, its agent, its proxy and all that runs there. */
+  async killNode(name: string): Promise<void> {
+    const agent = this.operator.instances("agent-instances").find((one) => one.name === name)?.process;
+    if (!agent) throw new Error(`${name} has no agent`);
+    signalProcess(agent, "SIGKILL");
+    await Promise.all([awaitEnd(agent, 10_000), this.operator.killMember(name)]);
+    await endWorkIn(join(this.operator.clusterFolder, "agents", name, "data"), "kill");
+  }
+}
