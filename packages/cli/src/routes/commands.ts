@@ -10,6 +10,7 @@ export const routeGroups: readonly Group[] = [
 
 const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
 const integer = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "integer", placeholder, about });
+const time = (name: string, about: string): Flag => ({ name, kind: "duration", placeholder: "TIME", about });
 
 export const routeCommands: readonly CommandSpec[] = [
   {
@@ -41,6 +42,7 @@ export const routeCommands: readonly CommandSpec[] = [
     examples: [
       { line: "aether entrance open edge-1 edge-2", about: "on ports 80 and 443" },
       { line: "aether entrance open edge-1 edge-2 --virtual-address 192.0.2.10", about: "one of them holds this address" },
+      { line: "aether entrance open edge-1 --trusted-proxy 10.0.0.0/24", about: "behind a load balancer that ends TLS" },
     ],
     args: [{ name: "node", about: "nodes with an agent", optional: true, many: true, completion: "node" }],
     flags: [
@@ -56,6 +58,18 @@ export const routeCommands: readonly CommandSpec[] = [
       text("interface", "NAME", "of the virtual address (default: the one in its network)"),
       integer("router-id", "N", "1 to 255, unique in that network (default: the address's last number)"),
       { ...text("load-balancer", "NAME", "in a cloud: an existing one that is to point at it; none: remove all"), many: true },
+      { ...text("trusted-proxy", "NETWORK", "believe its forwarding headers; none: drop everybody's"), many: true },
+      {
+        ...text("proxy-protocol", "on|off", "trusted proxies send the PROXY protocol; needs HAProxy"),
+        completion: ["on", "off"],
+      },
+      text("max-header-size", "SIZE", "of a request or an answer (default 32KiB)"),
+      time("header-timeout", "for a request's header to arrive (default 30s)"),
+      time("connect-timeout", "for an instance to take a connection (default 2s)"),
+      time("queue-timeout", "in a queue (default 30s)"),
+      time("idle-timeout", "of silence in a request or its answer (default 5m)"),
+      time("websocket-timeout", "of silence in a websocket or TCP connection (default 1h)"),
+      time("keep-alive-timeout", "between two requests of a connection (default 65s)"),
       detach,
       timeout("how long to wait until they serve (default 1m)"),
     ],

@@ -1,6 +1,8 @@
 /** The settings of an entrance: the flags, else what it has, else the defaults of its kind of cluster. */
 import { isIP } from "node:net";
-import type { EntranceSettings } from "@aether/core/entrance/settings";
+import { defaultLimits, headerBytesRange, limitMsRange, trustedProxiesMax } from "@aether/core/entrance/limits";
+import { isNetwork, type EntranceSettings } from "@aether/core/entrance/settings";
+import { parseBytes } from "@aether/core/text/parse-amount";
 import type { Invocation } from "../shell/command.ts";
 import { usage } from "../shell/failure.ts";
 
@@ -20,6 +22,8 @@ export function withFlags(call: Invocation, { virtual: before, ...base }: Entran
     httpsPort: call.integer("https-port") ?? base.httpsPort,
     proxy,
     ...(loadBalancers.length > 0 && { loadBalancers }),
+    ...trustOf(call, base),
+    ...ownLimitsOf(call, base),
   };
   const address = call.text("virtual-address") ?? before?.address ?? "none";
   if (address === "none") {
@@ -31,6 +35,48 @@ export function withFlags(call: Invocation, { virtual: before, ...base }: Entran
   const routerId = call.integer("router-id") ?? kept?.routerId ?? (Number(address.split(".")[3]) || 255);
   return { ...settings, virtual: { address, routerId, ...(device !== undefined && { interface: device }) } };
 }
+
+function trustOf(call: Invocation, base: EntranceSettings): Pick<EntranceSettings, "trustedProxies" | "proxyProtocol"> {
+  const named = call.texts("trusted-proxy").flatMap((list) => list.split(",").map((network) => network.trim()));
+  const trustedProxies = named.length === 0 ? base.trustedProxies : [...new Set(named)].filter((network) => network !== "none");
+  const wrong = trustedProxies?.find((network) => !isNetwork(network));
+  if (wrong !== undefined)
+    throw usage(
+      `--trusted-proxy ${JSON.stringify(wrong)} is no IP address or network`,
+      "for example --trusted-proxy 10.0.0.0/24",
+    );
+  if ((trustedProxies?.length ?? 0) > trustedProxiesMax)
+    throw usage(`an entrance trusts at most ${trustedProxiesMax} networks`, "name wider ones");
+  const protocol = call.text("proxy-protocol") ?? (base.proxyProtocol ? "on" : "off");
+  if (protocol !== "on" && protocol !== "off") throw usage("--proxy-protocol must be on or off", "on takes versions 1 and 2");
+  return { ...(trustedProxies && { trustedProxies }), ...(protocol === "on" && { proxyProtocol: true }) };
+}
+
+const timeFlags = {
+  "connect-timeout": "connectMs",
+  "header-timeout": "headerMs",
+  "keep-alive-timeout": "keepAliveMs",
+  "queue-timeout": "queueMs",
+  "idle-timeout": "silenceMs",
+  "websocket-timeout": "tunnelMs",
+} as const;
+
+/** A limit that is set to its default is forgotten. */
+function ownLimitsOf(call: Invocation, base: EntranceSettings): Pick<EntranceSettings, "limits"> {
+  const limits = { ...defaultLimits, ...base.limits };
+  const size = call.text("max-header-size");
+  if (size !== undefined) limits.headerBytes = parseBytes(size);
+  if (!isWithin(limits.headerBytes, headerBytesRange))
+    throw usage("--max-header-size must be from 4KiB to 256KiB", "for example --max-header-size 64KiB");
+  for (const [flag, key] of Object.entries(timeFlags)) {
+    limits[key] = call.duration(flag) ?? limits[key];
+    if (!isWithin(limits[key], limitMsRange)) throw usage(`--${flag} must be from 100ms to 7 days`, `for example --${flag} 90s`);
+  }
+  const own = Object.entries(limits).filter(([key, value]) => value !== defaultLimits[key as keyof typeof limits]);
+  return own.length === 0 ? {} : { limits: Object.fromEntries(own) };
+}
+
+const isWithin = (value: number, [min, max]: readonly [number, number]): boolean => value >= min && value <= max;
 
 function checkFlags(call: Invocation): void {
   if (isIP(call.text("address") ?? "::") === 0) throw usage("--address is no IP address", "for example --address 10.0.0.7");

@@ -118,6 +118,11 @@ describe("all entrances show one certificate", () => {
     await oneNewCertificate("shop.test", await aether("tls ca"));
   });
 
+  it("for all names of a wildcard", async () => {
+    await secure("*.shop.test", "cluster");
+    await oneNewCertificate("eu.shop.test", await aether("tls ca"));
+  });
+
   it("of one's own, and follow its secret", async () => {
     const [ca, file] = [await deriveCa("s".repeat(32), "own"), join(operator.folder, "own.pem")];
     await secure("own.test", { secret: "tls/own" });
@@ -143,6 +148,22 @@ describe("all entrances show one certificate", () => {
 });
 
 describe("an entrance", () => {
+  it("believes the balancer that it is told of", async () => {
+    await aether("entrance open a1 a2 --trusted-proxy 127.0.0.0/8 --max-header-size 64KiB --idle-timeout 10m");
+    await route(routingOf([sideOf("b", 10_000, b)], { routes: [{ host: "*", path: "/", redirectHttps: true }] }));
+    const statuses = (headers: Record<string, string>) =>
+      Promise.all(entrances.map(async ({ host, settings }) => (await get({ host, port: settings.httpPort, headers })).status));
+    expect(await statuses({ cookie: "x".repeat(60_000) })).toEqual([308, 308]);
+    expect(await statuses({ "x-forwarded-proto": "https" })).toEqual([200, 200]);
+  });
+
+  it("with the built-in proxy refuses gRPC and the PROXY protocol by name", async () => {
+    const file = join(operator.folder, "rpc.toml");
+    writeFileSync(file, 'name = "rpc"\n[[services]]\ncommand = ["true"]\nroutes = [{ host = "rpc.test", protocol = "grpc" }]\n');
+    expect(await aether(`deploy ${file}`, exit.rejected)).toContain("a1 runs the built-in proxy, which cannot serve gRPC");
+    expect(await aether("entrance open a1 --proxy-protocol on", exit.rejected)).toContain("cannot serve the PROXY protocol");
+  });
+
   it("says why it cannot listen, and closes", async () => {
     const port = await freePort();
     const other = createServer().listen(port, "127.0.0.2");

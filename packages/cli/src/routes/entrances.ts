@@ -28,6 +28,7 @@ const columns: readonly Column<EntranceShown>[] = [
   { title: "HTTPS", cell: ({ settings }) => String(settings.httpsPort), right: true },
   { title: "VIRTUAL", cell: ({ settings }) => settings.virtual?.address ?? "-", spare: 1 },
   { title: "BALANCERS", cell: ({ settings }) => settings.loadBalancers?.join(",") ?? "-", wide: true },
+  { title: "TRUSTS", cell: ({ settings }) => settings.trustedProxies?.join(",") || "-", wide: true },
   { title: "LISTENS", cell: ({ settings }) => settings.address, wide: true },
 ];
 

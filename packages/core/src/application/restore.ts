@@ -9,6 +9,8 @@ import type { BackupCodec } from "../kernel/noun.ts";
 import type { World } from "../kernel/world.ts";
 import { runsTheSame, type Release } from "../release/release.ts";
 import { stepsFault } from "../release/rollout.ts";
+import { level6RouteKeys } from "../routing/features.ts";
+import { level6Keys } from "../workload-spec/level6.ts";
 import { specFaults } from "../workload-spec/rules.ts";
 import { Desired, ServiceRemovalOrdered, ServiceRestored } from "./events.ts";
 import { stableSizing } from "./resizing.ts";
@@ -46,6 +48,10 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
     const { release, removing = false, ...declared } = wanted as Wanted;
     const seen = observed as Pick<ServiceRow, "previous" | "scaled"> & Partial<Pick<ServiceRow, "stable">>;
     return { ...declared, removing, stable: release, restored: "stable" in seen ? release : null, ...seen };
+  },
+  level(wanted) {
+    const { release } = wanted as Wanted;
+    return release && (level6RouteKeys(release).length > 0 || level6Keys(release.spec).length > 0) ? 6 : 0;
   },
   isChanging: (world, id) => underWay(world, id) !== undefined,
   restore(id, now, wanted, world) {

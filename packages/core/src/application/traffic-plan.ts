@@ -2,6 +2,7 @@
 import type { World } from "../kernel/world.ts";
 import { placements } from "../placement/state.ts";
 import { whole } from "../release/rollout.ts";
+import { usesHttp2 } from "../routing/features.ts";
 import { servingInstances } from "../routing/instances.ts";
 import { defaultDrain, routeText, type Route, type Routing, type Rule } from "../routing/spec.ts";
 import { workloads } from "../workload/state.ts";
@@ -27,6 +28,7 @@ export function routingOf(
     name: side.workload,
     weight: second === undefined ? whole : side === second ? (split ?? 0) : whole - (split ?? 0),
     instances: isHidden ? [] : listed(world, id, side).filter((instance) => !leaving.includes(instance.id)),
+    ...(usesHttp2(side.release) && { http2: true as const }),
   }));
   const plain = {
     tenant: row.tenant,

@@ -1,10 +1,12 @@
 /** What follows from the leader's measurements. */
+import { theCluster } from "../cluster/state.ts";
 import { JudgeDeployment, NoteCounters } from "../deployment/commands.ts";
 import { DeploymentCountersNoted, DeploymentJudged } from "../deployment/events.ts";
 import { judge, type Judgement, type Limits } from "../deployment/judge.ts";
 import { advance, deployments, stepOf, type Deployment, type DeploymentRow, type Stage } from "../deployment/state.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import { whole } from "../release/rollout.ts";
+import type { TrafficReading } from "../routing/traffic.ts";
 
 /** A stage with too little traffic lasts up to so many times its length. */
 const extension = 3;
@@ -12,7 +14,8 @@ const extension = 3;
 export const verdictRules = [
   NoteCounters.decidedBy((world, { id, stage, readings }) => {
     const now = world.get(deployments, id)?.row.stage;
-    return { events: now?.id === stage && now.baseline === null ? [DeploymentCountersNoted.of(id, { readings })] : [] };
+    const noted = (theCluster(world)?.row.featureLevel ?? 1) < 6 ? readings.map(belowLevel6) : readings;
+    return { events: now?.id === stage && now.baseline === null ? [DeploymentCountersNoted.of(id, { readings: noted })] : [] };
   }),
   JudgeDeployment.decidedBy((world, { id, stage: measured, stable, candidate }, { at }) => {
     const deployment = world.get(deployments, id);
@@ -24,6 +27,11 @@ export const verdictRules = [
     return { events: [...(isNews ? [DeploymentJudged.of(id, judgement)] : []), ...(next === undefined ? [] : [next])] };
   }),
 ];
+
+const belowLevel6 = ({ entrance, sides }: TrafficReading): TrafficReading => ({
+  entrance,
+  sides: sides.map(({ unanswered: _ended, waiting: _open, ...older }) => older),
+});
 
 /** Without routes, in a hold and before the first share there is no traffic to wait for. */
 export const limitsOf = (row: DeploymentRow): Limits =>

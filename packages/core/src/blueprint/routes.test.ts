@@ -16,11 +16,25 @@ it("writes the escapes of a path in upper case, as browsers send them", () => {
   });
 });
 
+it("keeps what a route asks of the entrances, and leaves defaults out", () => {
+  const routesOf = (keys: string) =>
+    [parse(`routes = [{ ${keys} }]`)].flatMap((parsed) => ("ok" in parsed ? parsed.ok.services[0]?.content.routes : []));
+  expect(
+    routesOf('host = "*.Shop.test", redirect_https = true, redirect_host = "shop.test", strip_prefix = true, protocol = "grpc"'),
+  ).toEqual([
+    { host: "*.shop.test", path: "/", redirectHttps: true, redirectHost: "shop.test", stripPrefix: true, protocol: "grpc" },
+  ]);
+  expect(routesOf('redirect_https = false, strip_prefix = false, protocol = "http"')).toEqual([{ host: "*", path: "/" }]);
+});
+
 it.each([
   ['path = "/a/../b"', /segment/],
   ['path = "/a/%2e"', /segment/],
   ['path = "/100%"', /%25/],
-  ['host = "*.shop.localhost"', /wildcard.*a route for each/],
+  ['host = "shop-*.localhost"', /whole first label.*"\*.example.com"/],
+  ['host = "*.shop.test", tls = "acme"', /DNS challenge.*tls_secret/],
+  ['redirect_host = "https://shop.test"', /without scheme/],
+  ['host = "a.test", protocol = "grpc" }, { host = "b.test"', /each route that protocol/],
   ['host = "shop.localhost:8080", tls = "cluster"', /port.*host = "shop.localhost"/],
   ['host = "Bücher.localhost"', /punycode.*host = "xn--bcher-kva.localhost"/],
 ])("has one remedy for %s", (keys, remedy) => {

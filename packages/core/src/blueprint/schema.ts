@@ -6,7 +6,7 @@ import { ServiceName, totalMax, Version } from "../release/release.ts";
 import { Match, Strategy } from "../release/rollout.ts";
 import { key, type Decoded } from "../workload-file/schema.ts";
 import * as is from "../workload-file/values.ts";
-import { Host, Path } from "../routing/spec.ts";
+import { Host, HostName, Path } from "../routing/spec.ts";
 
 const weekMs = 7 * 86_400_000;
 const time = (minMs: number) => is.duration(minMs, weekMs);
@@ -83,10 +83,10 @@ export const foreignKeys: Readonly<Record<string, string>> = {
 
 export const routeKeys = {
   host: key(
-    is.value(Host, 'a DNS name, or "*"'),
+    is.value(Host, 'a DNS name, "*.DOMAIN" or "*"'),
     '"shop.example.com"',
     '`"*"`: every name that no other route has',
-    "The request's host.",
+    "The request's host. `*.example.com` takes the names with one label in place of the star.",
   ),
   path: key(
     is.value(Path, '"/", or a percent-encoded path such as /api'),
@@ -100,6 +100,20 @@ export const routeKeys = {
     '"shop/certificate"',
     "none",
     "Instead: the secret that holds chain and key as PEM.",
+  ),
+  redirect_https: key(is.truth, "true", "`false`", "Plain HTTP is redirected to https."),
+  redirect_host: key(
+    is.value(HostName, "a DNS name, without scheme, port and path"),
+    '"shop.example.com"',
+    "none",
+    "Requests for another name are redirected to this one.",
+  ),
+  strip_prefix: key(is.truth, "true", "`false`", "The instance gets the request's path without `path`."),
+  protocol: key(
+    is.oneOf(Schema.Literals(["http", "http2", "grpc"])),
+    '"grpc"',
+    '`"http"`',
+    "What the instances speak. `http2` and `grpc` both mean HTTP/2 without TLS, and need HAProxy.",
   ),
   port: key(is.whole(1, 65_535), "5432", "none", "Instead of all others: a TCP port of the entrances."),
 };

@@ -3,8 +3,10 @@ import type { Path } from "../config/positions.ts";
 import { nearest } from "../kernel/nearest.ts";
 import { routesMax } from "../release/release.ts";
 import { stepsMax } from "../release/rollout.ts";
+import { usesHttp2 } from "../routing/features.ts";
 import { pathFault, withUpperEscapes } from "../routing/path.ts";
-import { anyHost, type Route } from "../routing/spec.ts";
+import { isWildcard } from "../routing/plan.ts";
+import { anyHost, isHttp, type HttpRoute, type Route } from "../routing/spec.ts";
 import { isTable, type Reader } from "../workload-file/reader.ts";
 import { topKeys, type Decoded, type Keys } from "../workload-file/schema.ts";
 import { deploymentKeys, routeKeys, serviceKeys, stepKeys, type DeploymentTable } from "./schema.ts";
@@ -66,8 +68,8 @@ export function readDeployment(reader: Reader, written: unknown, path: Path): De
   return { ...table, steps };
 }
 
-export const readRoutes = (reader: Reader, written: unknown, path: Path): readonly Route[] =>
-  readList(reader, written, path, "[[services.routes]]", routesMax).map((table, at) => {
+export function readRoutes(reader: Reader, written: unknown, path: Path): readonly Route[] {
+  const routes = readList(reader, written, path, "[[services.routes]]", routesMax).map((table, at): Route => {
     const place = [...path, at];
     const plain = normalised(table);
     const wrongHost = typeof plain["host"] === "string" ? hostFault(plain["host"]) : undefined;
@@ -93,16 +95,35 @@ export const readRoutes = (reader: Reader, written: unknown, path: Path): readon
     const tls = secret === undefined ? http.tls : { secret };
     if (tls !== undefined && host === anyHost && !reader.isBroken([...place, "host"]))
       reader.fault([...place, "host"], "a route with TLS must name its host", 'for example: host = "shop.example.com"');
-    return { host, path: withUpperEscapes(prefix), ...(tls !== undefined && { tls }) };
+    if (tls === "acme" && isWildcard(host))
+      reader.fault([...place, "tls"], "ACME issues a wildcard only by a DNS challenge", 'write tls_secret, or tls = "cluster"');
+    return { host, path: withUpperEscapes(prefix), ...(tls !== undefined && { tls }), ...optionsOf(http) };
   });
+  const plain = routes.findIndex((route) => isHttp(route) && route.protocol === undefined);
+  if (plain >= 0 && usesHttp2({ routes }) && !reader.isBroken([...path, plain, "protocol"]))
+    reader.fault(
+      [...path, plain],
+      "all routes lead to one port, and another says that it speaks HTTP/2",
+      "give each route that protocol",
+    );
+  return routes;
+}
+
+/** Defaults are left out, so that they need no newer cluster. */
+const optionsOf = (keys: Omit<Decoded<typeof routeKeys>, "port">): Partial<HttpRoute> => ({
+  ...(keys.redirect_https === true && { redirectHttps: true }),
+  ...(keys.redirect_host !== undefined && { redirectHost: keys.redirect_host }),
+  ...(keys.strip_prefix === true && { stripPrefix: true }),
+  ...(keys.protocol !== undefined && keys.protocol !== "http" && { protocol: keys.protocol }),
+});
 
 /** The usual ways to write what is no DNS name. */
 function hostFault(host: string): { readonly message: string; readonly hint: string } | undefined {
   if (host.includes("$") || host === anyHost) return undefined;
-  if (host.includes("*"))
+  if (host.includes("*", isWildcard(host) ? 1 : 0))
     return {
-      message: "a host cannot have a wildcard",
-      hint: "write a route for each name, or leave host out to take all other names",
+      message: "a wildcard stands for the whole first label of a host",
+      hint: 'write host = "*.example.com", or leave host out to take all other names',
     };
   const name = /^([^:/]+):\d+$/.exec(host)?.[1];
   if (name !== undefined)

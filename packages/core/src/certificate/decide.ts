@@ -44,8 +44,8 @@ export const certificateRules = [
   })),
 ];
 
-/** A secret's path has at most 256 characters, a host 253. */
-const issuedPath = (host: string): string => `entrances/issued/${host}`;
+/** A secret's path has at most 256 characters and no star, a host 253 and no underscore. */
+const issuedPath = (host: string): string => `entrances/issued/${host.replace("*", "_")}`;
 export const hostCharsMax = 256 - issuedPath("").length;
 
 function wantedOf(world: World, host: string): events.Wanted | undefined {

@@ -121,3 +121,23 @@ it("sums the Poisson tail as the textbook's series does, and stays finite for la
   // Three standard deviations above the mean.
   expect(poissonTail(1_003_000, 1_000_000)).toBeCloseTo(0.00135, 4);
 });
+
+describe("requests that get no answer", () => {
+  const verdictOf = (stable: Partial<Traffic>, candidate: Partial<Traffic>, maxLatencyMs: number | null = null) =>
+    judge({ ...trafficOf(5_000, 0, 0), ...stable }, { ...trafficOf(500, 0, 0), ...candidate }, { ...limits, maxLatencyMs })
+      .verdict;
+
+  it("make a candidate worse, whether their clients wait or have given up", () => {
+    expect([verdictOf({}, { waiting: 15 }), verdictOf({}, { unanswered: 15 })]).toEqual(["worse", "worse"]);
+    expect(verdictOf({}, { ...noTraffic, waiting: 15 })).toBe("worse");
+    expect(verdictOf({}, { waiting: 2, unanswered: 2 })).toBe("fine");
+  });
+
+  it("are fine where the stable side has as many, as with long polls", () => {
+    expect(verdictOf({ waiting: 1_000, unanswered: 500 }, { waiting: 120, unanswered: 60 })).toBe("fine");
+  });
+
+  it("count without a stable side only if the blueprint limits latency", () => {
+    expect([verdictOf(noTraffic, { waiting: 200 }), verdictOf(noTraffic, { waiting: 200 }, 500)]).toEqual(["fine", "worse"]);
+  });
+});

@@ -29,6 +29,8 @@ export type Limits = Pick<Rollout, "minRequests" | "maxErrorRate" | "maxLatencyM
 const requestsMin = 20;
 const [brokenRate, soundRate, errorRateMin, slowRate] = [0.25, 0.05, 0.005, 0.1];
 const [errorsMin, slowMin] = [5, 10];
+/** Added to those of the stable side: how many requests wait at one moment is a small and unsteady number. */
+const hungByChance = 2;
 const chanceMax = 0.001;
 /** A fresh process is slower by a few milliseconds, which nobody notices. */
 const slowMsMin = 20;
@@ -50,12 +52,25 @@ export function judge(stableTraffic: Traffic, candidateTraffic: Traffic, limits:
     return say("worse", failed);
   if (isUnlikely(slow, slowMin, requests * slowRate))
     return say("worse", `${slow} of ${requests} requests took over ${slowMs} ms`);
+  const [hung, begun] = [hungOf(candidateTraffic), begunOf(candidateTraffic)];
+  // Long polls and visitors who leave are usual for some services. Without a stable side to show that, only `max_latency` can.
+  const hungRate = compares
+    ? Math.max(errorRateMin, (2 * (hungOf(stableTraffic) + hungByChance)) / begunOf(stableTraffic))
+    : limits.maxLatencyMs === null
+      ? 1
+      : slowRate;
+  if (isUnlikely(hung, errorsMin, begun * hungRate)) return say("worse", `${hung} of ${begun} requests have got no answer`);
   if (requests < limits.minRequests)
     return say("little-traffic", `${requests} of the ${limits.minRequests} requests that it needs`);
   if (exceeds(stableTraffic, limits) && exceeds(candidateTraffic, limits))
     return say("stable-unhealthy", "both sides are beyond the blueprint's limits");
   return say("fine", `${errors} of ${requests} requests failed`);
 }
+
+/** A request that hangs has neither a status nor a latency, whether its client still waits or has given up. */
+const hungOf = ({ unanswered = 0, waiting = 0 }: Traffic): number => unanswered + waiting;
+const begunOf = (traffic: Traffic): number =>
+  Math.max(traffic.requests, traffic.latency.reduce((sum, count) => sum + count, 0) + hungOf(traffic));
 
 function exceeds(traffic: Traffic, { maxErrorRate, maxLatencyMs }: Limits): boolean {
   const { requests, errors, slow } = countsOf(traffic, boundFrom(maxLatencyMs));

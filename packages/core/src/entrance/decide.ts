@@ -4,8 +4,10 @@ import { isSameJson } from "../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../kernel/command.ts";
 import { isNewer } from "../kernel/view.ts";
 import type { World } from "../kernel/world.ts";
+import { agentRefusal, clusterRefusal, routingNeeds } from "./abilities.ts";
 import { CloseEntrance, OpenEntrance, ReportEntrance } from "./commands.ts";
 import { EntranceClosed, EntranceCloseOrdered, EntranceOpened, EntranceReported } from "./events.ts";
+import { level6Flags } from "./limits.ts";
 import type { EntranceSettings } from "./settings.ts";
 import { entrances, entrancesMax, mayServe } from "./state.ts";
 
@@ -18,6 +20,7 @@ export const entranceRules = [
     return (
       unfitNode(world, id) ??
       unfitForBalancers(world, id, settings) ??
+      unfitProxy(world, id, settings) ??
       unfitSettings(world, id, settings) ?? { events: [EntranceOpened.of(id, { settings })] }
     );
   }),
@@ -56,6 +59,29 @@ const unfitForBalancers = (world: World, id: string, { loadBalancers = [] }: Ent
   loadBalancers.length > 0 && world.get(instances, id) === undefined
     ? reject("conflict", `${id} is no machine that this cluster has made in a cloud`, "leave out --load-balancer")
     : undefined;
+
+function unfitProxy(world: World, id: string, settings: EntranceSettings): Rejection | undefined {
+  const { proxy, proxyProtocol, trustedProxies = [] } = settings;
+  const flags = level6Flags(settings).join(" and ");
+  const needing = (need: string): string | undefined =>
+    world
+      .by("routing", "needs", need)
+      .map((routing) => routing.id)
+      .toSorted()[0];
+  const [newer, http2] = [needing(routingNeeds.level6), needing(routingNeeds.haproxy)];
+  const refusal =
+    (flags === "" ? undefined : (clusterRefusal(world, flags) ?? agentRefusal(world, id, flags))) ??
+    (newer === undefined ? undefined : agentRefusal(world, id, `the routes of ${newer}`));
+  if (refusal !== undefined) return refusal;
+  // Whoever may send that line can claim any address.
+  if (proxyProtocol === true && trustedProxies.length === 0)
+    return reject("invalid", "the PROXY protocol is taken only from trusted proxies", "add --trusted-proxy NETWORK");
+  const what = proxyProtocol === true ? "the PROXY protocol" : http2 && `gRPC or HTTP/2 to the instances of ${http2}`;
+  const runs = proxy === "auto" ? world.get(entrances, id)?.row.report?.state.proxy : proxy;
+  return runs === "builtin" && what !== undefined
+    ? reject("conflict", `the built-in proxy cannot serve ${what}`, `install HAProxy on ${id}, and give --proxy haproxy`)
+    : undefined;
+}
 
 function unfitSettings(
   world: World,

@@ -8,6 +8,7 @@ import { defineNoun, type BackupCodec } from "../kernel/noun.ts";
 import { CloseEntrance, ReportEntrance } from "./commands.ts";
 import { entranceRules } from "./decide.ts";
 import { EntranceCloseOrdered, entranceEvents, EntranceOpened } from "./events.ts";
+import { level6Flags } from "./limits.ts";
 import { entranceRoutes } from "./routes.ts";
 import { EntranceSettings, type EntranceView } from "./settings.ts";
 import { entrances, evolveEntrance, mayServe, type EntranceRow } from "./state.ts";
@@ -26,6 +27,8 @@ const controller: Controller = {
 
 const Wanted = Schema.Struct({ settings: EntranceSettings, closing: Schema.Boolean });
 
+const levelOf = (settings: EntranceSettings): number => (level6Flags(settings).length > 0 ? 6 : EntranceOpened.level);
+
 const backup: BackupCodec<EntranceRow> = {
   folder: "entrances",
   v: 1,
@@ -33,6 +36,7 @@ const backup: BackupCodec<EntranceRow> = {
   wanted: ({ settings, closing }) => ({ settings, closing }),
   observed: ({ opened, report }) => ({ opened, report }),
   row: (wanted, observed) => ({ ...(wanted as object), ...(observed as object) }) as EntranceRow,
+  level: (wanted) => levelOf((wanted as typeof Wanted.Type).settings),
   restore: (id, now, wanted) => {
     const close = now?.closing === false ? [EntranceCloseOrdered.of(id, {})] : [];
     if (wanted === undefined) return close;
@@ -53,7 +57,7 @@ export const entrance = defineNoun({
   routes: [entranceRoutes],
   view: {
     to: "self",
-    needs: () => EntranceOpened.level,
+    needs: ({ settings }) => levelOf(settings),
     render: ({ settings: { loadBalancers: _leaders, ...settings }, closing, opened }): EntranceView => ({
       ...settings,
       closing,

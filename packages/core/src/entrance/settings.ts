@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { parseAddress } from "../kernel/address.ts";
 import { between, listOf, matching, text } from "../kernel/fields.ts";
+import { headerBytesRange, limitMsRange, trustedProxiesMax } from "./limits.ts";
 
 const ipv4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\.){3}(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)$/;
 
@@ -26,6 +27,27 @@ export type VirtualAddress = typeof VirtualAddress.Type;
 /** On AWS the ARN of a target group. */
 export const BalancerName = matching(/^[!-~]{1,256}$/, "1 to 256 characters without spaces");
 
+/** An IP address, or a network as ADDRESS/BITS. */
+export function isNetwork(network: string): boolean {
+  const [, address = "", bits = "0"] = /^([\d.]+|[\dA-Fa-f:]+)(?:\/(0|[1-9]\d{0,2}))?$/.exec(network) ?? [];
+  return isIpAddress(address) && Number(bits) <= (address.includes(":") ? 128 : 32);
+}
+const Network = Schema.String.check(
+  Schema.makeFilter((network) => (isNetwork(network) ? undefined : "Expected an IP address, or a network such as 10.0.0.0/8")),
+);
+
+const LimitMs = Schema.optionalKey(between(...limitMsRange));
+/** Those that differ from `defaultLimits`. */
+const OwnLimits = Schema.Struct({
+  headerBytes: Schema.optionalKey(between(...headerBytesRange)),
+  connectMs: LimitMs,
+  headerMs: LimitMs,
+  keepAliveMs: LimitMs,
+  queueMs: LimitMs,
+  silenceMs: LimitMs,
+  tunnelMs: LimitMs,
+});
+
 export const EntranceSettings = Schema.Struct({
   /** It listens here; "0.0.0.0" and "::" mean everywhere. */
   address: IpAddress,
@@ -36,6 +58,12 @@ export const EntranceSettings = Schema.Struct({
   virtual: Schema.optionalKey(VirtualAddress),
   /** Existing ones of the cloud, which the leader points at its machine. */
   loadBalancers: Schema.optionalKey(listOf(BalancerName, 8)),
+  // The rest has feature level 6: see abilities.ts.
+  /** Whose forwarding headers it believes. Without the key nobody's, but it adds to any X-Forwarded-For, as it did before level 6. */
+  trustedProxies: Schema.optionalKey(listOf(Network, trustedProxiesMax)),
+  /** Each connection of a trusted proxy begins with the PROXY protocol. */
+  proxyProtocol: Schema.optionalKey(Schema.Literal(true)),
+  limits: Schema.optionalKey(OwnLimits),
 });
 export type EntranceSettings = typeof EntranceSettings.Type;
 

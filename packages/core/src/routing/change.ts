@@ -1,5 +1,6 @@
 /** For the rules of other nouns: the events that change a routing, or why it cannot be so. */
 import { dashboardPortOf } from "../dashboard/protocol.ts";
+import { agentRefusal, clusterRefusal } from "../entrance/abilities.ts";
 import { isIpAddress } from "../entrance/settings.ts";
 import { entrances } from "../entrance/state.ts";
 import { parseAddress } from "../kernel/address.ts";
@@ -10,6 +11,8 @@ import type { World } from "../kernel/world.ts";
 import { joinedMembers } from "../node/state.ts";
 import { dynamicPorts } from "../workload-spec/needs.ts";
 import { RoutingRemoved, RoutingSet } from "./events.ts";
+import { http2Key, level6RouteKeys, usesHttp2 } from "./features.ts";
+import { isWildcard, wildcardOver } from "./plan.ts";
 import { anyHost, instancesMax, isHttp, routeText, wholeWeight, type HttpRoute, type Route, type Routing } from "./spec.ts";
 import { routings, routingsMax } from "./state.ts";
 
@@ -34,7 +37,10 @@ export function setRouting(
   const isSame = row?.routing.tenant === routing.tenant && isSameJson(row.routing.routes, routing.routes);
   const revision = (row?.revision ?? 0) + 1;
   return (
-    (isSame ? undefined : routesRefusal(world, id, routing)) ?? { events: [RoutingSet.of(id, { revision, routing })], revision }
+    (isSame && usesHttp2(row.routing) === usesHttp2(routing) ? undefined : routesRefusal(world, id, routing)) ?? {
+      events: [RoutingSet.of(id, { revision, routing })],
+      revision,
+    }
   );
 }
 
@@ -43,11 +49,8 @@ export const removeRouting = (world: World, id: string): readonly DomainEvent[] 
   world.get(routings, id) === undefined ? [] : [RoutingRemoved.of(id, {})];
 
 /** Why the routing `id` cannot have these routes. It never names what another tenant has. */
-export function routesRefusal(
-  world: World,
-  id: string,
-  { tenant, routes }: Pick<Routing, "tenant" | "routes">,
-): Rejection | undefined {
+export function routesRefusal(world: World, id: string, routing: Pick<Routing, "tenant" | "routes">): Rejection | undefined {
+  const { tenant, routes } = routing;
   const twice = firstRepeated(routes.map(routeText));
   if (twice !== undefined) return reject("invalid", `the route ${twice} is there twice`, "remove one");
   const others = tenant === null ? [] : world.by(routings, "tenant", tenant).filter((other) => other.id !== id);
@@ -55,11 +58,36 @@ export function routesRefusal(
     return reject("too_many", `a tenant has at most ${tenantRoutesMax} routes`, "remove some first");
   for (const route of routes) {
     const refusal = isHttp(route)
-      ? hostRefusal(world, id, { tenant, routes }, route)
+      ? (wildcardRefusal(tenant, route) ?? hostRefusal(world, id, routing, route))
       : portRefusal(world, id, tenant, route.port);
     if (refusal !== undefined) return refusal;
   }
-  return undefined;
+  return featureRefusal(world, routing);
+}
+
+/** Every entrance serves every route, so each must be able to. */
+function featureRefusal(world: World, routing: Pick<Routing, "routes">): Rejection | undefined {
+  const what = level6RouteKeys(routing).join(" and ");
+  if (what === "") return undefined;
+  const open = [...world.all(entrances)].filter(({ row }) => !row.closing).toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const refusal = clusterRefusal(world, what) ?? open.flatMap(({ id }) => agentRefusal(world, id, what) ?? [])[0];
+  const builtin = open.find(({ row }) => (row.report?.state.proxy ?? row.settings.proxy) === "builtin");
+  if (refusal !== undefined || builtin === undefined || !usesHttp2(routing)) return refusal;
+  return reject(
+    "conflict",
+    `the entrance ${builtin.id} runs the built-in proxy, which cannot serve ${http2Key}`,
+    `install HAProxy there, then: aether entrance open ${builtin.id} --proxy haproxy. Or give the service a TCP route`,
+  );
+}
+
+function wildcardRefusal(tenant: string | null, { host, tls }: HttpRoute): Rejection | undefined {
+  if (!isWildcard(host)) return undefined;
+  if (/\.\d+$/.test(host)) return reject("invalid", `${host} would take IP addresses`, "write a domain after the star");
+  if (tenant !== null && host.split(".").length < 3)
+    return reject("forbidden", `a tenant cannot have the host ${host}`, "name a domain of your own, such as *.example.com");
+  return tls === "acme"
+    ? reject("invalid", `ACME issues ${host} only by a DNS challenge`, 'write tls_secret, or tls = "cluster"')
+    : undefined;
 }
 
 function hostRefusal(world: World, id: string, own: Pick<Routing, "tenant" | "routes">, route: HttpRoute): Rejection | undefined {
@@ -71,7 +99,10 @@ function hostRefusal(world: World, id: string, own: Pick<Routing, "tenant" | "ro
   if (host === anyHost && tls !== undefined) return reject("invalid", "a route with TLS must name its host", "give it a host");
   const onHost = (routes: readonly Route[]) => routes.filter(isHttp).filter((other) => other.host === host);
   const others = world.by(routings, "host", host).filter((other) => other.id !== id);
-  if (others.some(({ row }) => row.routing.tenant !== own.tenant)) return reject("conflict", `the host ${host} is taken`, see);
+  // A wildcard and the names below it belong to one tenant. Else either would get requests, or a certificate, that are meant for the other.
+  const overlapping = isWildcard(host) ? world.by(routings, "wildcard", host) : world.by(routings, "host", wildcardOver(host));
+  if ([...others, ...overlapping].some((other) => other.id !== id && other.row.routing.tenant !== own.tenant))
+    return reject("conflict", `the host ${host} is taken${isWildcard(host) ? ", or a name that it covers" : ""}`, see);
   const holder = others.find(({ row }) => onHost(row.routing.routes).some((other) => other.path === path));
   if (holder !== undefined) return reject("conflict", `${holder.id} has the route ${routeText(route)}`, see);
   const siblings = onHost([...own.routes, ...others.flatMap(({ row }) => row.routing.routes)]);

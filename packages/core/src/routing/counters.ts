@@ -23,6 +23,8 @@ export const addTraffic = (a: Traffic, b: Traffic, times = 1): Traffic => ({
   latency: a.latency.map((count, at) => count + times * (b.latency[at] ?? 0)),
   inFlight: a.inFlight + times * b.inFlight,
   queued: a.queued + times * b.queued,
+  ...((a.unanswered ?? b.unanswered) !== undefined && { unanswered: (a.unanswered ?? 0) + times * (b.unanswered ?? 0) }),
+  ...((a.waiting ?? b.waiting) !== undefined && { waiting: (a.waiting ?? 0) + times * (b.waiting ?? 0) }),
 });
 
 export function latencyBucket(ms: number): number {

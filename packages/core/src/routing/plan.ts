@@ -11,6 +11,11 @@ export const defaultDrain: Routing["drain"] = { requestsMs: 30_000, connectionsM
 
 export const isHttp = (route: Route): route is HttpRoute => "host" in route;
 
+/** "*.example.com" takes the names that have one label in place of the star, as in a certificate (RFC 9525, 6.3). */
+export const isWildcard = (host: string): boolean => host.startsWith("*.");
+/** The wildcard host that covers this name. */
+export const wildcardOver = (name: string): string => name.replace(/^[^.]+\./, "*.");
+
 export interface Plan {
   /** A bucket goes to the first side whose `below` is higher. The last is {@link wholeWeight}. Empty: nothing serves. */
   readonly shares: readonly { readonly side: string; readonly below: number }[];

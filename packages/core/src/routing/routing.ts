@@ -4,6 +4,7 @@ import { defineNoun } from "../kernel/noun.ts";
 import { ReportRouting } from "./commands.ts";
 import { routingRules } from "./decide.ts";
 import { routingEvents, RoutingSet } from "./events.ts";
+import { level6RouteKeys } from "./features.ts";
 import { routingRoutes } from "./routes.ts";
 import type { RoutingView } from "./spec.ts";
 import { evolveRouting, routings } from "./state.ts";
@@ -16,7 +17,7 @@ export const routing = defineNoun({
   routes: [routingRoutes],
   view: {
     to: { agentsIn: entrances.name },
-    needs: () => RoutingSet.level,
+    needs: (row) => (level6RouteKeys(row.routing).length > 0 ? 6 : RoutingSet.level),
     render: (row): RoutingView => ({ ...row.routing, revision: row.revision, created: row.created }),
     receipt: ReportRouting.type,
   },

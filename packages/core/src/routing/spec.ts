@@ -14,9 +14,12 @@ export const RoutingId = matching(/^[a-z0-9][a-z0-9._@-]{0,127}$/, "1 to 128 low
 export const SideName = matching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, "1 to 64 letters, digits and . _ -");
 export const InstanceId = matching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/, "1 to 128 letters, digits and . _ -");
 
+const label = "[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?";
+const dnsName = `${label}(?:\\.${label})*`;
+export const HostName = matching(new RegExp(`^(?=.{1,253}$)${dnsName}$`), "a DNS name in lower case, such as shop.example.com");
 export const Host = matching(
-  /^(?:\*|(?=.{1,253}$)[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?(?:\.[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?)*)$/,
-  'a DNS name in lower case, such as shop.example.com, or "*" for every other name',
+  new RegExp(`^(?:\\*|(?=.{1,253}$)(?:\\*\\.)?${dnsName})$`),
+  'a DNS name in lower case, such as shop.example.com or *.example.com, or "*" for every other name',
 );
 /** As it is sent (RFC 3986, 3.3). It covers what lies below it: "/api" takes "/api/cart", and not "/apis". */
 export const Path = matching(
@@ -27,7 +30,18 @@ export const Path = matching(
 export const Tls = Schema.Union([Schema.Literals(["cluster", "acme"]), Schema.Struct({ secret: text(200) })]);
 export type Tls = typeof Tls.Type;
 
-export const HttpRoute = Schema.Struct({ host: Host, path: Path, tls: Schema.optionalKey(Tls) });
+export const HttpRoute = Schema.Struct({
+  host: Host,
+  path: Path,
+  tls: Schema.optionalKey(Tls),
+  // The rest has feature level 6: see features.ts.
+  redirectHttps: Schema.optionalKey(Schema.Literal(true)),
+  /** A request for another name is redirected to this one. */
+  redirectHost: Schema.optionalKey(HostName),
+  stripPrefix: Schema.optionalKey(Schema.Literal(true)),
+  /** What the instances of its release speak. Proxies follow `http2` of each side, so two releases may differ. */
+  protocol: Schema.optionalKey(Schema.Literals(["http2", "grpc"])),
+});
 export type HttpRoute = typeof HttpRoute.Type;
 export const TcpRoute = Schema.Struct({ port: Port });
 export const Route = Schema.Union([HttpRoute, TcpRoute]);
@@ -38,7 +52,13 @@ export const Instance = Schema.Struct({ id: InstanceId, host: IpAddress, port: P
 export type Instance = typeof Instance.Type;
 
 /** One release or variant. Counters go by its name, so name it for the release and not for its present role. */
-export const Side = Schema.Struct({ name: SideName, weight: between(0, wholeWeight), instances: listOf(Instance, instancesMax) });
+export const Side = Schema.Struct({
+  name: SideName,
+  weight: between(0, wholeWeight),
+  instances: listOf(Instance, instancesMax),
+  /** Its instances speak HTTP/2 without TLS. Feature level 6. */
+  http2: Schema.optionalKey(Schema.Literal(true)),
+});
 export type Side = typeof Side.Type;
 
 /** A request that has this header or cookie with exactly this value goes to `side`, whatever the weights are. */

@@ -1,7 +1,10 @@
+import { routingNeeds } from "../entrance/abilities.ts";
 import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Stamp } from "../kernel/view.ts";
 import type { Table } from "../kernel/world.ts";
 import type { RoutingEvent } from "./events.ts";
+import { level6RouteKeys, usesHttp2 } from "./features.ts";
+import { wildcardOver } from "./plan.ts";
 import { isHttp, type Routing, type RoutingReport } from "./spec.ts";
 
 export interface RoutingRow {
@@ -18,10 +21,15 @@ export const routingsMax = 1_000;
 /** The receipt of an entrance that is so far behind is dropped: it may have closed long ago. */
 const revisionsKept = 16;
 
-export const routings: Table<RoutingRow, "host" | "port" | "tenant"> = {
+export const routings: Table<RoutingRow, "host" | "wildcard" | "port" | "tenant" | "needs"> = {
   name: "routing",
   indexes: {
     host: ({ routing }) => [...new Set(routing.routes.filter(isHttp).map(({ host }) => host))],
+    wildcard: ({ routing }) => [...new Set(routing.routes.filter(isHttp).map(({ host }) => wildcardOver(host)))],
+    needs: ({ routing }) => [
+      ...(level6RouteKeys(routing).length > 0 ? [routingNeeds.level6] : []),
+      ...(usesHttp2(routing) ? [routingNeeds.haproxy] : []),
+    ],
     port: ({ routing }) => routing.routes.flatMap((route) => (isHttp(route) ? [] : [String(route.port)])),
     tenant: ({ routing }) => (routing.tenant === null ? [] : [routing.tenant]),
   },

@@ -15,6 +15,10 @@ export const Traffic = Schema.Struct({
   /** At this moment. Websockets and TCP connections are in flight while they are open. */
   inFlight: Index,
   queued: Index,
+  /** Requests that ended without an instance's answer: the client gave up, or the proxy answered. Feature level 6. */
+  unanswered: Schema.optionalKey(Index),
+  /** At this moment: requests whose answer has not begun. Feature level 6. */
+  waiting: Schema.optionalKey(Index),
 });
 export type Traffic = typeof Traffic.Type;
 
@@ -46,14 +50,18 @@ export class TrafficMeter {
     this.#routing = routing;
   }
 
-  /** By side, over all entrances. `inFlight` and `queued` are those of now. What an entrance missed comes with its next reading. */
+  /** By side, over all entrances. `inFlight`, `queued` and `waiting` are those of now. What an entrance missed comes with its next reading. */
   advance(readings: readonly TrafficReading[]): ReadonlyMap<string, Traffic> {
     const sums = new Map<string, Traffic>();
     for (const { entrance, sides } of readings) {
       const [last, own] = [this.#last.get(entrance), sides.filter(({ routing }) => routing === this.#routing)];
       for (const now of own) {
         const before = last === undefined ? now : last.find(({ side, series }) => side === now.side && series === now.series);
-        const since = addTraffic(now, { ...(before ?? noTraffic), inFlight: 0, queued: 0 }, -1);
+        const since = addTraffic(
+          now,
+          { ...(before ?? noTraffic), inFlight: 0, queued: 0, ...(before?.waiting !== undefined && { waiting: 0 }) },
+          -1,
+        );
         sums.set(now.side, addTraffic(sums.get(now.side) ?? noTraffic, since));
       }
       this.#last.set(entrance, own);

@@ -29,7 +29,13 @@ export class StageMeter {
       const added = since.get(this.#names[side]) ?? noTraffic;
       // An entrance that counts backwards must not stop the judgement of all.
       const isSound = [added.requests, added.errors, ...added.latency].every((count) => count >= 0);
-      return { ...addTraffic(this.#sums[side], isSound ? added : noTraffic), inFlight: 0, queued: 0 };
+      const { unanswered, waiting: _summed, ...counts } = addTraffic(this.#sums[side], isSound ? added : noTraffic);
+      // HAProxy's `unanswered` is the difference of two counts that are read one after the other, so it can fall a little.
+      const hanging = unanswered !== undefined && {
+        unanswered: Math.max(0, unanswered),
+        waiting: Math.max(0, added.waiting ?? 0),
+      };
+      return { ...counts, inFlight: 0, queued: 0, ...hanging };
     };
     return (this.#sums = { stable: sum("stable"), candidate: sum("candidate") });
   }

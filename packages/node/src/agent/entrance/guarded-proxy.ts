@@ -1,5 +1,4 @@
 /** A proxy on a real machine: HAProxy or the built-in one, under a guard that ends it when its lease is over. */
-import { isDeepStrictEqual } from "node:util";
 import type { EntranceSettings, ProxyKind } from "@aether/core/entrance/settings";
 import { BuiltinProxy } from "./builtin/client.ts";
 import { answerMs } from "./control-socket.ts";
@@ -16,6 +15,8 @@ export interface ProxyProgram extends Proxy {
   ping(): Promise<void>;
   /** It closes its listeners, and ends with its last connection. */
   finish(): Promise<void>;
+  /** The running process cannot serve this table, and a new one may. */
+  isOutdated?(table: ProxyTable): Promise<boolean>;
 }
 
 /** started.json. */
@@ -34,6 +35,10 @@ trap 'kill -s KILL 0' EXIT TERM INT
 echo -1000 2>/dev/null >/proc/self/oom_score_adj
 while leased; do command eval "sleep 0.5"; done
 `;
+
+/** A running proxy takes all other settings. */
+const isSameListener = (a: Started["settings"], b: Started["settings"]): boolean =>
+  (["address", "httpPort", "httpsPort", "proxy"] as const).every((key) => a[key] === b[key]);
 
 export class GuardedProxy implements ProxyProcess {
   readonly #folder: ProxyFolder;
@@ -60,6 +65,7 @@ export class GuardedProxy implements ProxyProcess {
     await this.stop(0);
     const obstacle = settings.proxy === "builtin" ? "" : await haproxyObstacle();
     if (obstacle !== null && settings.proxy === "haproxy") throw new Error(obstacle);
+    if (obstacle !== null && settings.proxyProtocol) throw new Error(`the PROXY protocol needs HAProxy. ${obstacle}`);
     const kind = obstacle === null ? "haproxy" : "builtin";
     await this.#awaitPorts(settings);
     const program = this.#programOf(kind);
@@ -96,7 +102,10 @@ export class GuardedProxy implements ProxyProcess {
 
   async apply(table: ProxyTable): Promise<readonly string[]> {
     const { virtual, ...settings } = table.settings;
-    if (this.#started !== null && !isDeepStrictEqual(settings, this.#started.settings)) {
+    if (
+      this.#started !== null &&
+      (!isSameListener(settings, this.#started.settings) || (await this.#program.isOutdated?.(table)))
+    ) {
       const { until } = this.#started;
       await this.stop(answerMs / 2);
       await this.start(table, until);

@@ -1,4 +1,5 @@
 /** What a proxy answers by itself. */
+import { defaultLimits, headerLinesMax, type Limits } from "@aether/core/entrance/limits";
 
 /** For load balancers. */
 export const healthPath = "/.well-known/aether/entrance";
@@ -11,13 +12,27 @@ export const ownAnswers = {
   noInstance: "no instance of this service is running",
 };
 
-/** Both proxies keep to these. */
+/** Where HAProxy's buffer ends, it cannot tell a header that is too large from one that is malformed. */
+export function limitAnswers({ headerBytes }: Limits) {
+  const limit = `more than ${headerBytes} bytes or ${headerLinesMax} lines`;
+  return {
+    largeRequest: `the header of the request has ${limit}`,
+    largeAnswer: `the header of the instance's answer has ${limit}`,
+    badRequest: `the request is malformed, or its header has ${limit}`,
+    badAnswer: `the instance did not answer, or its header is malformed or has ${limit}`,
+    lateRequest: "the request did not arrive in time",
+    lateAnswer: "the instance did not answer in time",
+    untaken: "no instance of this service took the request",
+  };
+}
+
+/** Both proxies keep to these, unless the entrance has limits of its own. */
 export const proxyTimesMs = {
-  connect: 2_000,
-  header: 30_000,
-  keepAlive: 65_000,
-  queue: 30_000,
-  silence: 300_000,
-  tunnel: 3_600_000,
+  connect: defaultLimits.connectMs,
+  header: defaultLimits.headerMs,
+  keepAlive: defaultLimits.keepAliveMs,
+  queue: defaultLimits.queueMs,
+  silence: defaultLimits.silenceMs,
+  tunnel: defaultLimits.tunnelMs,
 };
 export const retriesMax = 3;

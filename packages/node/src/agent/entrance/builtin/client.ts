@@ -1,4 +1,6 @@
 /** The agent's side of the built-in proxy: one line of JSON each way on a Unix socket. */
+import { level6Flags } from "@aether/core/entrance/limits";
+import { level6RouteKeys } from "@aether/core/routing/features";
 import { exchange } from "../control-socket.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
 import type { Cut, Proxy, ProxyTable } from "../ports.ts";
@@ -10,7 +12,7 @@ export type Order =
   | { readonly t: "apply"; readonly table: ProxyTable }
   | { readonly t: "cut"; readonly cut: Cut }
   | { readonly t: "traffic"; readonly routings: readonly string[] }
-  | { readonly t: "draining" | "finish" };
+  | { readonly t: "draining" | "finish" | "level" };
 
 export class BuiltinProxy implements ProxyProgram {
   readonly #folder: ProxyFolder;
@@ -29,6 +31,15 @@ export class BuiltinProxy implements ProxyProgram {
   draining = (): ReturnType<Proxy["draining"]> => this.#ask({ t: "draining" });
   cut = (cut: Cut): Promise<void> => this.#ask({ t: "cut", cut });
   traffic = (routings: readonly string[]): ReturnType<Proxy["traffic"]> => this.#ask({ t: "traffic", routings });
+
+  /** One of 0.5.0 knows no order `level`, and would ignore what level 6 has added to a table. */
+  async isOutdated({ settings, routings }: ProxyTable): Promise<boolean> {
+    if (settings.proxyProtocol === true) return true;
+    if (level6Flags(settings).length === 0 && Object.values(routings).every((one) => level6RouteKeys(one).length === 0))
+      return false;
+    const reply = await exchange(this.#folder.pathOf(controlSocket), JSON.stringify({ t: "level" } satisfies Order));
+    return ((JSON.parse(reply) as { readonly result?: number }).result ?? 0) < 6;
+  }
 
   async #ask<T>(order: Order): Promise<T> {
     const text = await exchange(this.#folder.pathOf(controlSocket), JSON.stringify(order));

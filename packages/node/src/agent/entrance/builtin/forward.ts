@@ -1,82 +1,50 @@
 /** Carries a request, a websocket or a TCP connection to an instance (RFC 9110, 7.6). */
-import { Agent, request as send, STATUS_CODES, type ClientRequest, type IncomingMessage, type ServerResponse } from "node:http";
+import {
+  request as send,
+  STATUS_CODES,
+  type ClientRequest,
+  type IncomingMessage,
+  type RequestOptions,
+  type ServerResponse,
+} from "node:http";
 import { connect, type Socket } from "node:net";
-import { proxyTimesMs, retriesMax } from "../own-paths.ts";
-import type { Pool, Target, Use } from "./pool.ts";
-import { noInstance, type Destination, type OwnAnswer } from "./router.ts";
+import { defaultLimits, type Limits } from "@aether/core/entrance/limits";
+import { limitAnswers, proxyTimesMs } from "../own-paths.ts";
+import { Attempts } from "./attempts.ts";
+import { endToEnd, expectsContinue, isTooLarge, requestHeaders } from "./headers.ts";
+import type { Pool, Target } from "./pool.ts";
+import type { Destination, OwnAnswer } from "./router.ts";
+import { upstream } from "./upstream.ts";
+import { peerAddress } from "./visitor.ts";
 
-/** An idle connection is closed before a server of Node does, at 5 s. */
-const upstream = new Agent({ keepAlive: true, timeout: 2_000 });
-const retryPauseMs = 1_000;
-/** Node frames a body anew, as these two say. Connection must not be able to name them, or the body would be read as a request. */
-const framing = new Set(["content-length", "transfer-encoding", "host"]);
-const hopByHop = new Set(["connection", "keep-alive", "proxy-connection", "upgrade", "expect"]);
-const broken: OwnAnswer = { status: 502, text: "the instance did not answer\n" };
-const silent: OwnAnswer = { status: 504, text: "the instance did not answer in time\n" };
+const failure = (status: number, limits: Limits, what: keyof ReturnType<typeof limitAnswers>): OwnAnswer => ({
+  status,
+  text: `${limitAnswers(limits)[what]}\n`,
+});
+const brokenBy = (error: NodeJS.ErrnoException, limits: Limits): OwnAnswer =>
+  failure(502, limits, error.code === "HPE_HEADER_OVERFLOW" ? "largeAnswer" : "badAnswer");
 
-export function answer(response: ServerResponse, { status, text }: OwnAnswer): void {
+export function answer(response: ServerResponse, { status, text, location }: OwnAnswer): void {
   response
-    .writeHead(status, STATUS_CODES[status], { "content-type": "text/plain", "content-length": Buffer.byteLength(text) })
+    .writeHead(status, STATUS_CODES[status], {
+      "content-type": "text/plain",
+      "content-length": Buffer.byteLength(text),
+      ...(location && { location }),
+    })
     .end(text);
 }
 
-export const answerRaw = (client: Socket, { status, text }: OwnAnswer): void =>
+export const answerRaw = (client: Socket, { status, text, location }: OwnAnswer): void =>
   endSoon(
     client,
-    `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nconnection: close\r\ncontent-length: ${text.length}\r\n\r\n${text}`,
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${location ? `location: ${location}\r\n` : ""}` +
+      `connection: close\r\ncontent-length: ${text.length}\r\n\r\n${text}`,
   );
 
-/** Holds an instance for one use, and takes another when that fails. */
-class Attempts implements Use {
-  readonly what: Use["what"];
-  readonly failed = new Set<Target>();
-  readonly cut: () => void;
-  pool: Pool;
-  #fallback: Pool | undefined;
-  readonly #attempt: (target: Target | null) => void;
-  #target: Target | null = null;
-  #retries = 0;
-  #pause: NodeJS.Timeout | undefined;
-  isOver = false;
-
-  constructor({ pool, fallback }: Destination, what: Use["what"], attempt: (target: Target | null) => void, cut: () => void) {
-    [this.pool, this.#fallback, this.what, this.#attempt, this.cut] = [pool, fallback, what, attempt, cut];
-  }
-
-  begin = (target: Target | null): void => {
-    this.#target = target;
-    if (target !== null && this.failed.has(target)) this.#pause = setTimeout(this.#attempt, retryPauseMs, target);
-    else this.#attempt(target);
-  };
-
-  /** False when the retries are used up. */
-  retry(isAtFault: boolean): boolean {
-    if (this.isOver || this.#target === null || this.#retries++ >= retriesMax) return false;
-    if (isAtFault) this.failed.add(this.#target);
-    this.pool.release(this, this.#target);
-    if (this.#fallback !== undefined && !this.pool.hasUntried(this)) {
-      // The visitor is served, and the verdict still learns of the failure.
-      this.pool.count(true);
-      [this.pool, this.#fallback] = [this.#fallback, undefined];
-    }
-    this.#target = null;
-    this.pool.acquire(this);
-    return true;
-  }
-
-  end(): void {
-    this.isOver = true;
-    clearTimeout(this.#pause);
-    this.pool.release(this, this.#target);
-  }
-}
-
 export function forwardRequest(request: IncomingMessage, response: ServerResponse, destination: Destination): void {
-  const { cookie } = destination;
-  const began = performance.now();
-  const headers = requestHeaders(request);
-  // A request that may have had an effect is never sent twice.
-  const mayRepeat = !hasBody(request) && (request.method === "GET" || request.method === "HEAD");
+  const { cookie, url = request.url, limits = defaultLimits } = destination;
+  const [began, settle] = [performance.now(), destination.pool.awaitAnswer()];
+  const headers = requestHeaders(request, destination.forwarding);
   let outgoing: ClientRequest | undefined;
   const fail = (how: OwnAnswer): void => {
     if (attempts.isOver) return;
@@ -87,61 +55,97 @@ export function forwardRequest(request: IncomingMessage, response: ServerRespons
   const relay = (incoming: IncomingMessage): void => {
     const { statusCode = 502, statusMessage } = incoming;
     // Node frames the answer as its client can read it.
-    const passed = endToEnd(incoming, incoming.headers["transfer-encoding"] === "chunked" ? "transfer-encoding" : "");
+    const passed = endToEnd(incoming, (name) => name === "transfer-encoding" && incoming.headers[name] === "chunked");
+    const isLarge = isTooLarge(incoming, limits);
     try {
+      if (isLarge) throw new RangeError("too large");
       response.writeHead(statusCode, statusMessage, cookie === undefined ? passed : [...passed, "set-cookie", cookie]);
     } catch {
       incoming.destroy();
-      return fail(broken);
+      return fail(failure(502, limits, isLarge ? "largeAnswer" : "badAnswer"));
     }
+    settle(true);
     attempts.pool.count(statusCode >= 500, performance.now() - began);
     if (incoming.headers["content-length"] === undefined) response.flushHeaders();
     incoming.on("error", () => response.destroy()).pipe(response);
   };
   const attempt = (target: Target | null): void => {
-    if (target === null) return fail(noInstance);
-    const { host, port } = target;
-    const own = (outgoing = send({
-      host,
-      port,
-      method: request.method,
-      path: request.url,
-      headers,
-      agent: upstream,
-      setHost: false,
-    }));
-    let [isSent, isSilent] = [false, false];
-    own.once("response", relay).on("error", () => {
-      if (response.headersSent || isSilent || (isSent && !mayRepeat) || !attempts.retry(!own.reusedSocket))
-        fail(isSilent ? silent : isSent ? broken : noInstance);
-    });
-    own.once("socket", (socket) =>
-      whenConnected(socket, () => {
-        isSent = true;
-        own.setTimeout(proxyTimesMs.silence, () => own.destroy(((isSilent = true), new Error("timeout"))));
-        if (hasBody(request)) request.pipe(own);
-        else own.end();
-      }),
-    );
+    if (target === null) return fail(failure(503, limits, "untaken"));
+    const options = { host: target.host, port: target.port, path: url, headers };
+    outgoing = sendOnce(request, options, limits, (how, mayRepeat, isAtFault) => {
+      if (!mayRepeat || !attempts.retry(isAtFault)) fail(how);
+    }).once("response", relay);
+    if (expectsContinue(request)) outgoing.once("continue", () => response.writeContinue());
   };
   const attempts = new Attempts(
     destination,
     "requests",
-    guarded(attempt, () => fail({ status: 400, text: "bad request\n" })),
+    guarded(attempt, () => fail(failure(400, limits, "badRequest"))),
     () => response.destroy(),
   );
   response.once("close", () => {
+    settle(false);
     attempts.end();
     if (!response.writableFinished || !request.complete) outgoing?.destroy();
+    if (response.writableFinished && !request.complete) discardBody(request);
   });
   attempts.pool.acquire(attempts);
 }
 
+/** `onFailure`: only before an answer. An early one may be whole although the connection has broken since; if not, it fails by itself. */
+function sendOnce(
+  request: IncomingMessage,
+  options: RequestOptions,
+  limits: Limits,
+  onFailure: (how: OwnAnswer, mayRepeat: boolean, isAtFault: boolean) => void,
+): ClientRequest {
+  const { method } = request;
+  const own = send({ ...options, method, maxHeaderSize: limits.headerBytes, agent: upstream, setHost: false });
+  // A request that may have had an effect is never sent twice.
+  const isHarmless = !hasBody(request) && (method === "GET" || method === "HEAD");
+  let state: "connecting" | "sent" | "silent" | "answered" = "connecting";
+  own.once("response", () => (state = "answered"));
+  own.on("error", (error: NodeJS.ErrnoException) => {
+    if (state === "connecting") onFailure(failure(503, limits, "untaken"), true, !own.reusedSocket);
+    else if (state === "silent") onFailure(failure(504, limits, "lateAnswer"), false, true);
+    else if (state === "sent")
+      onFailure(brokenBy(error, limits), isHarmless && !error.code?.startsWith("HPE_"), !own.reusedSocket);
+  });
+  return own.once("socket", (socket) =>
+    whenConnected(socket, limits, () => {
+      state = "sent";
+      own.setTimeout(limits.silenceMs, () => {
+        if (state === "sent") state = "silent";
+        own.destroy(new Error("timeout"));
+      });
+      if (hasBody(request)) request.pipe(own);
+      else own.end();
+    }),
+  );
+}
+
+/** A close with unread bytes is a reset, which could take an early answer from a client that still sends (RFC 9112, 9.6). */
+function discardBody(request: IncomingMessage): void {
+  const timer = setTimeout(() => request.socket.destroy(), proxyTimesMs.header);
+  request
+    .unpipe()
+    .once("end", () => clearTimeout(timer))
+    .resume();
+}
+
 export function forwardUpgrade(request: IncomingMessage, client: Socket, head: Buffer, destination: Destination): void {
-  const { cookie } = destination;
-  const began = performance.now();
-  const headers = [...requestHeaders(request), "connection", "upgrade", "upgrade", request.headers.upgrade ?? ""];
+  const { cookie, url = request.url, limits = defaultLimits } = destination;
+  const [began, settle] = [performance.now(), destination.pool.awaitAnswer()];
+  client.once("close", () => settle(false));
+  const headers = [
+    ...requestHeaders(request, destination.forwarding),
+    "connection",
+    "upgrade",
+    "upgrade",
+    request.headers.upgrade ?? "",
+  ];
   const headOf = (pool: Pool, incoming: IncomingMessage, passed: readonly string[]): Buffer => {
+    settle(true);
     pool.count((incoming.statusCode ?? 502) >= 500, performance.now() - began);
     const lines = [...passed, ...(cookie === undefined ? [] : ["set-cookie", cookie])].map(
       (part, at) => part + (at % 2 === 0 ? ": " : "\r\n"),
@@ -156,32 +160,35 @@ export function forwardUpgrade(request: IncomingMessage, client: Socket, head: B
   withInstance(
     destination,
     client,
-    (pool) => fail(pool, noInstance),
+    (pool) => fail(pool, failure(503, limits, "untaken")),
     (server, pool) => {
       const outgoing = send({
         createConnection: () => server,
         method: request.method,
-        path: request.url,
+        path: url,
         headers,
+        maxHeaderSize: limits.headerBytes,
         setHost: false,
       });
       outgoing.on("upgrade", (incoming, _socket, rest) => {
         client.write(Buffer.concat([headOf(pool, incoming, incoming.rawHeaders), rest]));
         server.write(head);
-        splice(client, server);
+        splice(client, server, limits);
       });
       outgoing.on("response", (incoming) => {
-        client.write(headOf(pool, incoming, [...endToEnd(incoming, "transfer-encoding"), "connection", "close"]));
+        client.write(
+          headOf(pool, incoming, [...endToEnd(incoming, (name) => name === "transfer-encoding"), "connection", "close"]),
+        );
         incoming
           .on("error", () => client.destroy())
           .on("end", () => endSoon(client, ""))
           .pipe(client, { end: false });
       });
-      outgoing.on("error", () =>
-        client.bytesWritten === writtenBefore && !client.destroyed ? fail(pool, broken) : client.destroy(),
+      outgoing.on("error", (error) =>
+        client.bytesWritten === writtenBefore && !client.destroyed ? fail(pool, brokenBy(error, limits)) : client.destroy(),
       );
       const writtenBefore = client.bytesWritten;
-      outgoing.setTimeout(proxyTimesMs.silence, () => outgoing.destroy()).end();
+      outgoing.setTimeout(limits.silenceMs, () => outgoing.destroy()).end();
     },
   );
 }
@@ -193,7 +200,7 @@ export function forwardConnection(client: Socket, destination: Destination): voi
   };
   withInstance(destination, client, fail, (server, pool) => {
     pool.count(false);
-    splice(client, server);
+    splice(client, server, destination.limits ?? defaultLimits);
   });
 }
 
@@ -209,7 +216,7 @@ function withInstance(
     const own = (server = connect({ host: target.host, port: target.port, allowHalfOpen: true, noDelay: true }));
     let isConnected = false;
     own.on("error", () => void (isConnected || attempts.isOver || attempts.retry(true) || fail(attempts.pool)));
-    whenConnected(own, () => {
+    whenConnected(own, destination.limits ?? defaultLimits, () => {
       isConnected = true;
       guarded(
         (pool: Pool) => use(own, pool),
@@ -226,8 +233,8 @@ function withInstance(
   attempts.pool.acquire(attempts);
 }
 
-function splice(client: Socket, server: Socket): void {
-  client.setTimeout(proxyTimesMs.tunnel, () => client.destroy());
+function splice(client: Socket, server: Socket, { tunnelMs }: Limits): void {
+  client.setTimeout(tunnelMs, () => client.destroy());
   server.setTimeout(0).once("close", (hadError) => (hadError ? client.destroy() : endSoon(client, "")));
   client.pipe(server).pipe(client);
 }
@@ -238,9 +245,9 @@ function endSoon(socket: Socket, text: string): void {
   socket.setTimeout(proxyTimesMs.header, () => socket.destroy()).destroySoon();
 }
 
-function whenConnected(socket: Socket, then: () => void): void {
+function whenConnected(socket: Socket, { connectMs }: Limits, then: () => void): void {
   if (!socket.connecting) return then();
-  const timer = setTimeout(() => socket.destroy(new Error("no connection")), proxyTimesMs.connect);
+  const timer = setTimeout(() => socket.destroy(new Error("no connection")), connectMs);
   socket.once("close", () => clearTimeout(timer));
   socket.once("connect", () => {
     clearTimeout(timer);
@@ -262,30 +269,4 @@ const guarded =
 export const hasBody = ({ headers }: IncomingMessage): boolean =>
   headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) > 0;
 
-export const clientAddress = (socket: Socket): string => (socket.remoteAddress ?? "").replace(/^::ffff:(?=\d+\.)/, "");
-
-function requestHeaders(request: IncomingMessage): string[] {
-  const { socket, headers } = request;
-  const own = ["x-forwarded-for", clientAddress(socket), "x-forwarded-proto", "encrypted" in socket ? "https" : "http"];
-  // Without a length Node would send an empty body in chunks.
-  const isBare = headers["content-length"] === undefined && headers["transfer-encoding"] === undefined;
-  const length = isBare && ["POST", "PUT", "PATCH"].includes(request.method ?? "") ? ["content-length", "0"] : [];
-  return [...(headers.host === undefined ? ["host", ""] : []), ...endToEnd(request, "x-forwarded-proto"), ...length, ...own];
-}
-
-/** Names and values in turn. */
-function endToEnd({ rawHeaders, headers }: IncomingMessage, without: string): string[] {
-  const named =
-    headers.connection
-      ?.toLowerCase()
-      .split(",")
-      .map((name) => name.trim()) ?? [];
-  const passed: string[] = [];
-  for (let at = 0; at < rawHeaders.length; at += 2) {
-    const name = rawHeaders[at] ?? "";
-    const lower = name.toLowerCase();
-    if (lower === without || hopByHop.has(lower) || (named.includes(lower) && !framing.has(lower))) continue;
-    passed.push(name, rawHeaders[at + 1] ?? "");
-  }
-  return passed;
-}
+export const clientAddress = peerAddress;

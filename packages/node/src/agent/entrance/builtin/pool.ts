@@ -30,7 +30,8 @@ export class Pool {
   #concurrency = 0;
   #turn = 0;
   readonly #queue = new Map<Use, NodeJS.Timeout>();
-  readonly #counts = { requests: 0, errors: 0, latency: [...noTraffic.latency] };
+  readonly #counts = { requests: 0, errors: 0, latency: [...noTraffic.latency], unanswered: 0, waiting: 0 };
+  #queueMs = proxyTimesMs.queue;
 
   get traffic(): Traffic {
     const inFlight = [...this.#targets.values()].reduce(
@@ -40,7 +41,8 @@ export class Pool {
     return { ...this.#counts, inFlight, queued: this.#queue.size };
   }
 
-  list(instances: readonly Instance[], concurrency: number): void {
+  list(instances: readonly Instance[], concurrency: number, queueMs = this.#queueMs): void {
+    this.#queueMs = queueMs;
     this.#listed = instances.map(
       (one) => this.#targets.get(keyOf(one)) ?? { ...one, requests: new Set(), connections: new Set() },
     );
@@ -71,7 +73,7 @@ export class Pool {
     if (this.#tryToBegin(use)) return;
     if (this.#queue.size >= queueMax) return use.begin(null);
     const giveUp = (): void => void (this.#queue.delete(use) && use.begin(null));
-    this.#queue.set(use, setTimeout(giveUp, proxyTimesMs.queue));
+    this.#queue.set(use, setTimeout(giveUp, this.#queueMs));
   }
 
   /** Also for one that still waits. */
@@ -88,6 +90,18 @@ export class Pool {
     if (latencyMs === undefined) return;
     const bucket = latencyBucket(Math.round(latencyMs));
     counts.latency[bucket] = (counts.latency[bucket] ?? 0) + 1;
+  }
+
+  /** Counts a request as waiting until the first call of what it returns. */
+  awaitAnswer(): (isAnswered: boolean) => void {
+    let isWaiting = true;
+    this.#counts.waiting++;
+    return (isAnswered) => {
+      if (!isWaiting) return;
+      isWaiting = false;
+      this.#counts.waiting--;
+      if (!isAnswered) this.#counts.unanswered++;
+    };
   }
 
   #forget(target: Target): void {

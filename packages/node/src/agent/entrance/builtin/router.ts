@@ -1,6 +1,8 @@
 /** Chooses the pool of a request or connection in the built-in proxy. */
 import { randomUUID } from "node:crypto";
 import type { IncomingMessage } from "node:http";
+import { defaultLimits, limitsOf, type Limits } from "@aether/core/entrance/limits";
+import { http2Key, usesHttp2 } from "@aether/core/routing/features";
 import {
   anyHost,
   fallbacksOf,
@@ -9,23 +11,30 @@ import {
   sideOfBucket,
   visitorCookie,
   wholeWeight,
+  wildcardOver,
   type Plan,
 } from "@aether/core/routing/plan";
-import type { Rule } from "@aether/core/routing/spec";
+import type { HttpRoute, Rule } from "@aether/core/routing/spec";
 import type { SideReading } from "@aether/core/routing/traffic";
-import { challengePath, healthPath, ownAnswers } from "../own-paths.ts";
+import { redirectStatus } from "../forwarding.ts";
+import { challengePath, healthPath, limitAnswers, ownAnswers } from "../own-paths.ts";
 import type { Cut, Draining, ProxyTable } from "../ports.ts";
 import { bucketOf, cookieAttributes, digestOf } from "../visitors.ts";
+import { isTooLarge } from "./headers.ts";
 import { Pool } from "./pool.ts";
+import { redirectOrigin, Visitors } from "./visitor.ts";
 
 interface Service extends Plan {
   readonly salt: string | null;
   readonly pools: ReadonlyMap<string, Pool>;
+  readonly limits: Limits;
+  readonly isHttp2: boolean;
 }
 
 export interface OwnAnswer {
   readonly status: number;
   readonly text: string;
+  readonly location?: string;
 }
 
 /** `cookie`: for a visitor who has none yet. `fallback`: for when all instances of `pool` have failed. */
@@ -33,24 +42,38 @@ export interface Destination {
   readonly pool: Pool;
   readonly fallback?: Pool | undefined;
   readonly cookie?: string | undefined;
+  readonly limits?: Limits;
+  /** Instead of the request's own. */
+  readonly url?: string | undefined;
+  /** The forwarding headers: names and values in turn. */
+  readonly forwarding?: readonly string[];
 }
 
 export const noInstance: OwnAnswer = { status: 503, text: `${ownAnswers.noInstance}\n` };
+export const noHttp2 = `the built-in proxy cannot serve ${http2Key}`;
 
 export class Router {
   /** By routing and side. A pool stays while it is listed or drains. */
   readonly #pools = new Map<string, Map<string, Pool>>();
   #listed = new Set<Pool>();
   /** Each host's prefixes, the longest first. They end with a slash. */
-  #hosts = new Map<string, (readonly [string, Service])[]>();
+  #hosts = new Map<string, (readonly [string, Service, HttpRoute])[]>();
   #ports = new Map<number, Service>();
   #challenges = new Map<string, string>();
+  #visitors = new Visitors();
+  #limits: Limits = defaultLimits;
+  #httpsPort = 443;
 
   get ports(): readonly number[] {
     return [...this.#ports.keys()];
   }
 
-  apply({ routings, challenges }: ProxyTable): void {
+  apply({ settings, routings, challenges }: ProxyTable): void {
+    [this.#visitors, this.#limits, this.#httpsPort] = [
+      new Visitors(settings.trustedProxies),
+      limitsOf(settings),
+      settings.httpsPort,
+    ];
     [this.#hosts, this.#ports, this.#listed, this.#challenges] = [
       new Map(),
       new Map(),
@@ -63,13 +86,15 @@ export class Router {
       for (const { name, instances } of routing.sides) {
         const pool = pools.get(name) ?? new Pool();
         pools.set(name, pool);
-        pool.list(instances, routing.concurrency);
+        pool.list(instances, routing.concurrency, this.#limits.queueMs);
         this.#listed.add(pool);
       }
       const plan = planOf(routing);
       const service = {
         ...plan,
         pools,
+        limits: this.#limits,
+        isHttp2: usesHttp2(routing),
         salt: routing.sticky === null || plan.shares.length <= 1 ? null : digestOf(routing.sticky),
       };
       for (const route of routing.routes) {
@@ -77,7 +102,7 @@ export class Router {
         else
           this.#hosts.set(route.host, [
             ...(this.#hosts.get(route.host) ?? []),
-            [route.path === "/" ? "/" : `${route.path}/`, service],
+            [route.path === "/" ? "/" : `${route.path}/`, service, route],
           ]);
       }
     }
@@ -86,7 +111,8 @@ export class Router {
   }
 
   ofRequest(request: IncomingMessage): Destination | OwnAnswer {
-    const [, authority, path = ""] = /^(?:[a-z]+:\/\/([^/?]*))?([^?]*)/i.exec(request.url ?? "") ?? [];
+    if (isTooLarge(request, this.#limits)) return { status: 431, text: `${limitAnswers(this.#limits).largeRequest}\n` };
+    const [, authority, path = "", query = ""] = /^(?:[a-z]+:\/\/([^/?]*))?([^?]*)(.*)/is.exec(request.url ?? "") ?? [];
     // The instance must not read another host than the one that it was chosen by (RFC 9112, 3.2).
     const hosts = request.headersDistinct["host"] ?? [];
     const named = (authority ?? hosts[0])?.toLowerCase();
@@ -94,17 +120,20 @@ export class Router {
     if (path === healthPath) return { status: 200, text: `${ownAnswers.healthy}\n` };
     const proof = path.startsWith(challengePath) ? this.#challenges.get(path.slice(challengePath.length)) : undefined;
     if (proof !== undefined) return { status: 200, text: proof };
-    const [name = ""] = (request.headers.host ?? "").toLowerCase().split(":", 1);
+    const name = (request.headers.host ?? "").toLowerCase().split(":", 1).join("").replace(/\.$/, "");
     const below = `${path}/`;
-    const on = (host: string) => this.#hosts.get(host)?.find(([prefix]) => below.startsWith(prefix))?.[1];
-    const service = on(name.endsWith(".") ? name.slice(0, -1) : name) ?? on(anyHost);
-    if (service === undefined) return { status: 404, text: `${ownAnswers.noRoute}\n` };
-    const ruled = destinationOf(service, service.rules.find((rule) => matches(request, rule))?.side);
-    if (ruled !== undefined) return ruled;
-    const known = service.salt === null ? "" : (cookiesOf(request, visitorCookie).at(-1) ?? "");
-    const fresh = service.salt !== null && known === "" ? randomUUID() : undefined;
-    const drawn = draw(service, fresh ?? known);
-    return drawn === undefined ? noInstance : { ...drawn, cookie: fresh && `${visitorCookie}=${fresh}; ${cookieAttributes}` };
+    const on = (host: string) => this.#hosts.get(host)?.find(([prefix]) => below.startsWith(prefix));
+    const [, service, route] = on(name) ?? on(wildcardOver(name)) ?? on(anyHost) ?? [];
+    if (service === undefined || route === undefined) return { status: 404, text: `${ownAnswers.noRoute}\n` };
+    const stripped = route.stripPrefix && route.path !== "/" ? route.path : "";
+    const { proto, headers: forwarding } = this.#visitors.of(request, stripped);
+    const origin = redirectOrigin(request, { proto, name, httpsPort: this.#httpsPort }, route);
+    if (origin === null) return { status: 400, text: `${limitAnswers(this.#limits).badRequest}\n` };
+    if (origin !== undefined) return { status: redirectStatus, text: "", location: origin + path + query };
+    if (service.isHttp2) return { status: 502, text: `${noHttp2}\n` };
+    const url = stripped === "" ? undefined : (path.slice(stripped.length) || "/") + query;
+    const destination = sideOf(request, service);
+    return destination === undefined ? noInstance : { ...destination, url, forwarding };
   }
 
   ofConnection(port: number, client: string): Destination | undefined {
@@ -139,6 +168,15 @@ export class Router {
     );
 }
 
+function sideOf(request: IncomingMessage, service: Service): Destination | undefined {
+  const ruled = destinationOf(service, service.rules.find((rule) => matches(request, rule))?.side);
+  if (ruled !== undefined) return ruled;
+  const known = service.salt === null ? "" : (cookiesOf(request, visitorCookie).at(-1) ?? "");
+  const fresh = service.salt !== null && known === "" ? randomUUID() : undefined;
+  const drawn = draw(service, fresh ?? known);
+  return drawn && { ...drawn, cookie: fresh && `${visitorCookie}=${fresh}; ${cookieAttributes}` };
+}
+
 function draw(service: Service, visitor: string): Destination | undefined {
   const bucket = service.salt === null ? Math.floor(Math.random() * wholeWeight) : bucketOf(visitor, service.salt);
   return destinationOf(service, sideOfBucket(service, bucket));
@@ -146,7 +184,7 @@ function draw(service: Service, visitor: string): Destination | undefined {
 
 function destinationOf(service: Service, side = ""): Destination | undefined {
   const pool = service.pools.get(side);
-  return pool && { pool, fallback: service.pools.get(fallbacksOf(service, side)[0] ?? "") };
+  return pool && { pool, limits: service.limits, fallback: service.pools.get(fallbacksOf(service, side)[0] ?? "") };
 }
 
 function matches(request: IncomingMessage, { by, name, value }: Rule): boolean {

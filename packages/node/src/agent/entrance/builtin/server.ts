@@ -10,19 +10,22 @@ import { createServer as createHttpsServer } from "node:https";
 import { createServer, type Server, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { createSecureContext, type SecureContext } from "node:tls";
+import { defaultLimits, limitsOf, type Limits } from "@aether/core/entrance/limits";
+import { usesHttp2 } from "@aether/core/routing/features";
+import { wildcardOver } from "@aether/core/routing/plan";
 import { reasonOf } from "../../work/record.ts";
 import { listenFault } from "../free-port.ts";
-import { proxyTimesMs } from "../own-paths.ts";
+import { limitAnswers } from "../own-paths.ts";
 import { normalPem } from "../pem.ts";
 import type { ProxyTable } from "../ports.ts";
 import { controlSocket, type Order } from "./client.ts";
 import { answer, answerRaw, clientAddress, forwardConnection, forwardRequest, forwardUpgrade, hasBody } from "./forward.ts";
-import { Router } from "./router.ts";
+import { noHttp2, Router } from "./router.ts";
 
 const connectionsMax = 50_000;
 const httpOptions = {
-  keepAliveTimeout: proxyTimesMs.keepAlive,
-  headersTimeout: proxyTimesMs.header,
+  // So often Node looks for headers that are late.
+  connectionsCheckingInterval: 500,
   requestTimeout: 0,
   noDelay: true,
   // Any other offer is ignored (RFC 9110, 7.8). A tunnel of HTTP/2 would carry requests past the routes.
@@ -50,8 +53,11 @@ class BuiltinServer {
   /** By port. */
   readonly #listeners = new Map<number, Server>();
   readonly #contexts = new Map<string, { readonly pem: string; readonly context: SecureContext }>();
+  readonly #web = new Set<HttpServer>();
+  #limits: Limits = defaultLimits;
 
   obey(order: Order): unknown {
+    if (order.t === "level") return 6;
     if (order.t === "apply") return this.#apply(order.table);
     if (order.t === "draining") return this.#router.draining();
     if (order.t === "cut") return this.#router.cut(order.cut);
@@ -64,7 +70,11 @@ class BuiltinServer {
   async #apply(table: ProxyTable): Promise<readonly string[]> {
     const { address, httpPort, httpsPort } = table.settings;
     this.#router.apply(table);
+    this.#limits = limitsOf(table.settings);
+    for (const server of this.#web) this.#limit(server);
     const faults = this.#takeCertificates(table.certificates);
+    for (const [id, routing] of Object.entries(table.routings))
+      if (usesHttp2(routing)) faults.push(`${id}: ${noHttp2}; install HAProxy`);
     const wanted = [httpPort, httpsPort, ...this.#router.ports];
     for (const [port, server] of this.#listeners) if (!wanted.includes(port) && this.#listeners.delete(port)) server.close();
     for (const port of wanted.filter((one) => !this.#listeners.has(one))) {
@@ -101,19 +111,49 @@ class BuiltinServer {
     });
   }
 
+  #contextOf = (name: string): SecureContext | undefined =>
+    (this.#contexts.get(name) ?? this.#contexts.get(wildcardOver(name)))?.context;
+
+  /** For the connections that come from now on. */
+  #limit(server: HttpServer): void {
+    const { headerBytes, headerMs, keepAliveMs, silenceMs, queueMs } = this.#limits;
+    Object.assign(server, { maxHeaderSize: headerBytes, headersTimeout: headerMs, keepAliveTimeout: keepAliveMs });
+    server.setTimeout(silenceMs + queueMs);
+  }
+
+  /** Node's own answers have no text. */
+  #refuse({ code }: NodeJS.ErrnoException, client: Socket, isAnswering: boolean): void {
+    const { largeRequest, lateRequest, badRequest } = limitAnswers(this.#limits);
+    const [status, words] =
+      code === "HPE_HEADER_OVERFLOW"
+        ? [431, largeRequest]
+        : code === "ERR_HTTP_REQUEST_TIMEOUT"
+          ? [408, lateRequest]
+          : [400, badRequest];
+    if (client.writable && !isAnswering) answerRaw(client, { status, text: `${words}\n` });
+    else if (!client.writableEnded) client.destroy();
+  }
+
   #webServer(isSecure: boolean): HttpServer {
     const server = isSecure
       ? createHttpsServer({
           ...httpOptions,
-          SNICallback: (name, use) => use(null, this.#contexts.get(name.toLowerCase())?.context),
+          SNICallback: (name, use) => use(null, this.#contextOf(name.toLowerCase())),
         })
       : createHttpServer(httpOptions);
-    server.setTimeout(proxyTimesMs.silence + proxyTimesMs.queue);
-    server.on("request", (request: IncomingMessage, response: ServerResponse) => {
+    this.#web.add(server);
+    this.#limit(server);
+    const answers = new WeakMap<object, ServerResponse>();
+    const serve = (request: IncomingMessage, response: ServerResponse): void => {
       const found = this.#router.ofRequest(request);
+      answers.set(request.socket, response);
       if ("pool" in found) forwardRequest(request, response, found);
       else answer(response, found);
-    });
+    };
+    server.on("request", serve).on("checkContinue", serve);
+    server.on("clientError", (error, client) =>
+      this.#refuse(error, client as Socket, answers.get(client)?.writableFinished === false),
+    );
     return server.on("upgrade", (request: IncomingMessage, client: Socket, head: Buffer) => {
       const found = this.#router.ofRequest(request);
       client.on("error", () => undefined);

@@ -8,7 +8,7 @@ import type { RuntimeApi } from "./runtime-api.ts";
 const list = "certificates.list";
 const fileOf = (host: string): string => `${digestOf(host)}.pem`;
 /** HAProxy would otherwise serve a certificate for every name in it, also for another tenant's host. */
-const lineOf = (host: string): string => `${fileOf(host)} ${host.replaceAll(/[^a-z0-9.-]/g, "_")}`;
+const lineOf = (host: string): string => `${fileOf(host)} ${host.replaceAll(/(?!^\*\.)[^a-z0-9.-]/g, "_")}`;
 
 export class HaproxyCertificates {
   readonly #folder: ProxyFolder;

@@ -1,6 +1,6 @@
 /** The commands that take a worker from what it has to a layout, in an order that loses no request. */
 import { serverOptions } from "./configuration.ts";
-import { lanes, mapNames, type Layout } from "./layout.ts";
+import { isRequestLane, lanesOf, mapNames, type Layout } from "./layout.ts";
 
 export interface WorkerState {
   /** By "backend/server". */
@@ -15,8 +15,8 @@ export function changesTo(
 ): { readonly commands: readonly string[]; readonly next: WorkerState } {
   const [commands, next, listed] = [new Array<string>(), new Map(now.servers), new Set<string>()];
   for (const [name, server] of servers) {
-    for (const lane of lanes) {
-      const [path, limit] = [`${lane}${server.pool}/${name}`, lane === "h" ? server.concurrency : 0];
+    for (const lane of lanesOf(server)) {
+      const [path, limit] = [`${lane}${server.pool}/${name}`, isRequestLane(lane) ? server.concurrency : 0];
       const found = now.servers.get(path);
       if (found === undefined) commands.push(`add server ${path} ${serverOptions(lane, server)}`);
       else if (found.limit !== limit) commands.push(`set maxconn server ${path} ${limit}`);

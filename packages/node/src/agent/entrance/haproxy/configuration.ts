@@ -1,16 +1,23 @@
 /** haproxy.cfg, after the configuration manual of HAProxy 2.6. Its paths are relative to the proxy's folder. */
+import { headerLinesMax, limitsOf, type Limits } from "@aether/core/entrance/limits";
 import type { EntranceSettings } from "@aether/core/entrance/settings";
 import { addressText } from "@aether/core/kernel/address";
 import { latencyBoundsMs } from "@aether/core/routing/counters";
 import { sidesMax, visitorCookie, wholeWeight } from "@aether/core/routing/plan";
-import { challengePath, healthPath, ownAnswers, proxyTimesMs as ms, retriesMax } from "../own-paths.ts";
-import { cookieAttributes } from "../visitors.ts";
-import { backupPrefix, lanes, type Server } from "./layout.ts";
+import { challengePath, healthPath, limitAnswers, ownAnswers, retriesMax } from "../own-paths.ts";
+import { cookieAttributes, digestOf } from "../visitors.ts";
+import { grpcHeaderRule, grpcScript, grpcScriptFile } from "./grpc.ts";
+import { backupPrefix, http2Lane, isRequestLane, lanes, lanesOf, type Server } from "./layout.ts";
+import { connectionRules, forwardingRules, optionRules } from "./visitor-rules.ts";
 
 /** What only a reload can change. */
 export interface Frame {
   readonly pools: number;
   readonly tcpPorts: readonly number[];
+  /** See {@link rulesDigest}. A worker that 0.5.0 started has none. */
+  readonly rules?: string | undefined;
+  /** From the first side that speaks HTTP/2 on. `unjudged`: this HAProxy has no Lua, which reads the trailers. */
+  readonly http2?: "judged" | "unjudged" | undefined;
 }
 
 /** A key of the table `latency` is pool × this + bucket. */
@@ -20,12 +27,17 @@ export const divertedBucket = bucketsPerPool - 1;
 /** A worker that has it ends each connection after its next answer. */
 export const reloadingVariable = "proc.reloading";
 const nobody = 65_534;
+/** A buffer holds the largest header, 8 bytes for each of its lines, the forwarding headers, and enough more to answer 431. */
+const [bufferSpareBytes, rewriteBytes] = [16_384, 4_096];
 
 export const latencyMap = latencyBoundsMs.map((bound, at) => `${at === 0 ? "" : 0}:${bound} ${at}\n`).join("");
 
 /** A server that is added at run time has no defaults, and would keep no idle connection. */
-export const serverOptions = (lane: string, { address, concurrency, role }: Server): string =>
-  `${address}${lane === "h" ? ` maxconn ${concurrency} pool-max-conn -1 pool-purge-delay 2s` : ""}${role ? roles[role] : ""}`;
+export const serverOptions = (lane: string, { address, concurrency, role, http2 }: Server): string =>
+  address +
+  (http2 && lane === http2Lane ? " proto h2" : "") +
+  (isRequestLane(lane) ? ` maxconn ${concurrency} pool-max-conn -1 pool-purge-delay 2s` : "") +
+  (role ? roles[role] : "");
 
 const roles = {
   // One refused connection marks it as down. It is then checked until it takes one.
@@ -33,52 +45,77 @@ const roles = {
   backup: " backup",
 };
 
+/** It changes with the settings, and with this code: a worker outlives the agent that started it. */
+export const rulesDigest = (settings: EntranceSettings): string =>
+  digestOf(configurationOf(settings, { pools: 1, tcpPorts: [1], http2: "judged" }, new Map()) + grpcScript);
+
 export function configurationOf(settings: EntranceSettings, frame: Frame, servers: ReadonlyMap<string, Server>): string {
   const bind = (port: number): string =>
     `bind ${addressText({ host: settings.address, port })}${settings.address === "::" ? " v4v6" : ""}`;
   const byPool = Map.groupBy(servers, ([, { pool }]) => pool);
   const backends = Array.from({ length: frame.pools }, (_, at) => at + 1).flatMap((pool) =>
-    lanes.flatMap((lane) => [
+    [...lanes, ...(frame.http2 ? [http2Lane] : [])].flatMap((lane) => [
       `backend ${lane}${pool} from ${lane === "t" ? "tcp" : "http"}`,
-      ...(byPool.get(pool) ?? []).map(([name, server]) => `  server ${name} ${serverOptions(lane, server)}`),
+      // A call whose client has left is cancelled. In HTTP/1 a close may be only half of one.
+      ...(lane === http2Lane ? ["  option abortonclose"] : []),
+      ...(lane === http2Lane && frame.http2 === "judged" ? ["  filter lua.grpc"] : []),
+      ...(byPool.get(pool) ?? []).flatMap(([name, server]) =>
+        lanesOf(server).includes(lane) ? [`  server ${name} ${serverOptions(lane, server)}`] : [],
+      ),
     ]),
   );
   const tcp =
-    frame.tcpPorts.length === 0 ? [] : ["frontend ports from tcp", ...indented([...frame.tcpPorts.map(bind), ...tcpRules])];
-  const web = [bind(settings.httpPort), `${bind(settings.httpsPort)} ssl crt-list certificates.list strict-sni alpn http/1.1`];
-  return [head(), "frontend web from http", ...indented([...web, ...httpRules]), ...tcp, ownBackends, ...backends, ""].join("\n");
+    frame.tcpPorts.length === 0
+      ? []
+      : ["frontend ports from tcp", ...indented([...frame.tcpPorts.map(bind), ...tcpRules(settings)])];
+  const web = [bind(settings.httpPort), `${bind(settings.httpsPort)} ssl crt-list certificates.list strict-sni alpn h2,http/1.1`];
+  const rules = indented([...web, ...requestRules(settings), ...answerRules(limitsOf(settings), frame), ...backendRules(frame)]);
+  return [head(limitsOf(settings), frame), "frontend web from http", ...rules, ...tcp, ownBackends, ...backends, ""].join("\n");
 }
 
 const indented = (lines: readonly string[]): readonly string[] => lines.map((line) => `  ${line}`);
 
-const shared = `  balance roundrobin
+const shared = (limits: Limits): string => `  balance roundrobin
   retries ${retriesMax}
   option redispatch 1
   option allbackups
-  timeout connect ${ms.connect}
-  timeout queue ${ms.queue}
-  timeout tunnel ${ms.tunnel}
-  timeout client ${ms.silence}
-  timeout server ${ms.silence}
-  timeout client-fin ${ms.silence}`;
+  timeout connect ${limits.connectMs}
+  timeout queue ${limits.queueMs}
+  timeout tunnel ${limits.tunnelMs}
+  timeout client ${limits.silenceMs}
+  timeout server ${limits.silenceMs}
+  timeout client-fin ${limits.silenceMs}`;
 
-const head = (): string => `global
+const text = (words: string): string => `content-type text/plain string "${words}\\n"`;
+
+function errorRules(limits: Limits): readonly string[] {
+  const { badRequest, lateRequest, badAnswer, untaken, lateAnswer } = limitAnswers(limits);
+  const words = { 400: badRequest, 408: lateRequest, 502: badAnswer, 503: untaken, 504: lateAnswer };
+  return Object.entries(words).map(([status, one]) => `http-error status ${status} ${text(one)}`);
+}
+
+const head = (limits: Limits, { http2 }: Frame): string => `global
   noreuseport
   fd-hard-limit 131072
   ssl-default-bind-options ssl-min-ver TLSv1.2
   stats socket unix@admin.sock mode 600 level admin
   stats maxconn 64
+  tune.bufsize ${limits.headerBytes + bufferSpareBytes}
+  tune.maxrewrite ${rewriteBytes}
+  tune.http.maxhdr ${4 * headerLinesMax}
+${http2 === "judged" ? `  lua-load-per-thread ${grpcScriptFile}` : ""}
 ${process.getuid?.() === 0 ? `  uid ${nobody}\n  gid ${nobody}` : ""}
 defaults tcp
   mode tcp
-${shared}
+${shared(limits)}
 defaults http
   mode http
-${shared}
-  timeout http-request ${ms.header}
-  timeout http-keep-alive ${ms.keepAlive}
+${shared(limits)}
+  timeout http-request ${limits.headerMs}
+  timeout http-keep-alive ${limits.keepAliveMs}
   retry-on conn-failure empty-response
-  http-reuse always`;
+  http-reuse always
+${indented(errorRules(limits)).join("\n")}`;
 
 /** Sets `txn.pool` from `txn.plan` and `txn.bucket`; `done` ends the rules. */
 const splitRules = (rule: string, done: string): readonly string[] =>
@@ -99,19 +136,30 @@ const planRules = (rule: string, done: string): readonly string[] => [
   `${rule} set-var(txn.salt) var(txn.plan),field(2,:)`,
 ];
 
-const httpRules = [
-  // Made into text once for each connection.
-  "tcp-request session set-var(sess.client) src,concat()",
-  "http-request add-header x-forwarded-for %[var(sess.client)]",
-  "http-request set-header x-forwarded-proto %[ssl_fc,iif(https,http)]",
+const rowOfHost = "hex,concat(:,txn.path),map_beg(routes.map)";
+const proof = `path,bytes(${challengePath.length}),hex,map(challenges.map)`;
+
+const requestRules = (settings: EntranceSettings, limits = limitsOf(settings)): readonly string[] => [
+  ...connectionRules(settings),
+  "http-request set-var(txn.size) url,length",
+  `acl large_request req.hdrs,length,add(txn.size) gt ${limits.headerBytes}`,
+  `acl large_request req.fhdr_cnt() gt ${headerLinesMax}`,
+  `http-request return status 431 ${text(limitAnswers(limits).largeRequest)} if large_request`,
+  // Before any route can redirect these, or strip their path.
+  `http-request return status 200 ${text(ownAnswers.healthy)} if { path ${healthPath} }`,
+  `http-request return status 200 content-type text/plain lf-string %[${proof},b64dec] if { path_beg ${challengePath} } { ${proof} -m found }`,
+  ...forwardingRules(settings),
   // A request that may have had an effect is never sent twice.
   "http-request disable-l7-retry unless METH_GET",
   "http-request set-var(txn.began) date(0,ms)",
   "http-request set-var(txn.path) path,bytes(0,256),concat(/),hex",
-  "http-request set-var(txn.pool) req.fhdr(host),bytes(0,300),field(1,:),rtrim(.),lower,hex,concat(:,txn.path),map_beg(routes.map)",
+  "http-request set-var(txn.name) req.fhdr(host),bytes(0,300),field(1,:),rtrim(.),lower",
+  `http-request set-var(txn.pool) var(txn.name),${rowOfHost}`,
   // The usual case ends here: the row is a pool's number. Every plan is longer.
   "http-request allow if { var(txn.pool) -m len le 6 }",
+  `http-request set-var(txn.pool) 'var(txn.name),regsub("^[^.]+[.]",*.),${rowOfHost}' unless { var(txn.pool) -m found }`,
   "http-request set-var(txn.pool) str(:),concat(,txn.path),map_beg(routes.map) unless { var(txn.pool) -m found }",
+  ...optionRules(settings),
   ...planRules("http-request", "allow"),
   "acl ruled var(txn.plan),field(1,:) -m len gt 1",
   "http-request set-var(txn.headers) req.hdrs if ruled",
@@ -123,20 +171,32 @@ const httpRules = [
   "http-request set-var(txn.visitor) var(txn.fresh)",
   ...bucketRules("http-request"),
   ...splitRules("http-request", "allow"),
+];
+
+const answerRules = (limits: Limits, { http2 }: Frame): readonly string[] => [
+  `acl large_answer res.hdrs,length gt ${limits.headerBytes}`,
+  `acl large_answer res.fhdr_cnt() gt ${headerLinesMax}`,
+  `http-response deny status 502 ${text(limitAnswers(limits).largeAnswer)} if large_answer`,
   `http-response set-var(txn.key) var(txn.pool),mul(${bucketsPerPool})`,
   `http-response track-sc0 date(0,ms),sub(txn.began),map_int_int(latency.map,${latencyBoundsMs.length}),add(txn.key) table latency`,
   `http-response track-sc1 var(txn.key),add(${divertedBucket}) table latency if { srv_name -m beg ${backupPrefix} } { status lt 500 }`,
+  ...(http2 ? [grpcHeaderRule] : []),
   `http-after-response add-header set-cookie "${visitorCookie}=%[var(txn.fresh)]; ${cookieAttributes}" if { var(txn.fresh) -m found }`,
   `http-after-response set-header connection close if { var(${reloadingVariable}) -m found } !{ status 101 }`,
-  `use_backend healthy if { path ${healthPath} }`,
-  `use_backend challenge if { path_beg ${challengePath} } { path,bytes(${challengePath.length}),hex,map(challenges.map) -m found }`,
+];
+
+const backendRules = ({ http2 }: Frame): readonly string[] => [
+  ...(http2 ? [`use_backend ${http2Lane}%[var(txn.pool)] if { var(txn.pool),map(lanes.map) -m found }`] : []),
   "use_backend u%[var(txn.pool)] if { req.hdr(upgrade) -m found }",
   "use_backend h%[var(txn.pool)]",
   "default_backend unrouted",
 ];
 
-const tcpRules = [
-  "tcp-request content set-var(txn.pool) dst_port,map_int(ports.map)",
+const tcpRules = (settings: EntranceSettings): readonly string[] => [
+  // The PROXY protocol replaces it with the balancer's.
+  "tcp-request connection set-var(sess.port) dst_port",
+  ...connectionRules(settings),
+  "tcp-request content set-var(txn.pool) var(sess.port),map_int(ports.map)",
   ...planRules("tcp-request content", "accept"),
   "tcp-request content set-var(txn.visitor) src",
   ...bucketRules("tcp-request content"),
@@ -144,16 +204,13 @@ const tcpRules = [
   "use_backend t%[var(txn.pool)]",
 ];
 
-const answering = (name: string, status: number, text: string): string =>
-  `backend ${name} from http\n  http-request return status ${status} content-type text/plain string "${text}\\n"`;
+const answering = (name: string, status: number, words: string): string =>
+  `backend ${name} from http\n  http-request return status ${status} ${text(words)}`;
 
 const ownBackends = [
-  answering("healthy", 200, ownAnswers.healthy),
   answering("unrouted", 404, ownAnswers.noRoute),
   answering("h0", 503, ownAnswers.noInstance),
   answering("u0", 503, ownAnswers.noInstance),
-  "backend challenge from http",
-  `  http-request return status 200 content-type text/plain lf-string %[path,bytes(${challengePath.length}),hex,map(challenges.map),b64dec]`,
   "backend latency from http",
-  "  stick-table type integer size 1m store conn_cnt",
+  "  stick-table type integer size 1m store conn_cnt,conn_cur,gpc0",
 ].join("\n");

@@ -1,7 +1,8 @@
-/** Drives HAProxy in master-worker mode. Only a change of the TCP ports, or more sides than it has pools, takes a reload. */
+/** Drives HAProxy in master-worker mode. Only a change of its `Frame` takes a reload. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { addTraffic, noTraffic } from "@aether/core/routing/counters";
+import { usesHttp2 } from "@aether/core/routing/features";
 import { isHttp } from "@aether/core/routing/plan";
 import type { SideReading, Traffic } from "@aether/core/routing/traffic";
 import { runTool } from "../../runtime/tool.ts";
@@ -12,10 +13,19 @@ import type { Cut, Draining, ProxyTable } from "../ports.ts";
 import { waitUntil, type ProxyFolder } from "../proxy-folder.ts";
 import { HaproxyCertificates } from "./certificates.ts";
 import { changesTo, type WorkerState } from "./changes.ts";
-import { bucketsPerPool, configurationOf, divertedBucket, latencyMap, reloadingVariable, type Frame } from "./configuration.ts";
-import { layoutOf, mapNames, type Layout } from "./layout.ts";
+import {
+  bucketsPerPool,
+  configurationOf,
+  divertedBucket,
+  latencyMap,
+  reloadingVariable,
+  rulesDigest,
+  type Frame,
+} from "./configuration.ts";
+import { grpcScript, grpcScriptFile } from "./grpc.ts";
+import { isRequestLane, lanesOf, layoutOf, mapNames, type Layout } from "./layout.ts";
 import { Pools, sideKeys } from "./pools.ts";
-import { RuntimeApi, type Stat } from "./runtime-api.ts";
+import { RuntimeApi, type Answers, type Stat } from "./runtime-api.ts";
 
 /** Between the notice to busy clients and a reload. */
 const noticeMs = 500;
@@ -31,6 +41,8 @@ export async function haproxyObstacle(): Promise<string | null> {
     return (error as Error).message;
   }
 }
+
+const hasLua = async (): Promise<boolean> => / \+LUA\b/.test(await runTool("haproxy", ["-vv"], { timeout: answerMs }));
 
 export class Haproxy implements ProxyProgram {
   readonly #folder: ProxyFolder;
@@ -102,7 +114,7 @@ export class Haproxy implements ProxyProgram {
         if (count === 0) continue;
         const { routing, instance } = server;
         const sum = found.get(`${routing} ${instance}`) ?? { routing, instance, requests: 0, connections: 0 };
-        const what = lane === "h" ? "requests" : "connections";
+        const what = isRequestLane(lane) ? "requests" : "connections";
         found.set(`${routing} ${instance}`, { ...sum, [what]: sum[what] + count });
       }
     }
@@ -115,7 +127,8 @@ export class Haproxy implements ProxyProgram {
   async cut({ routing, instance, what }: Cut): Promise<void> {
     const paths = [...this.#pools.servers].flatMap(([name, server]) => {
       const isMeant = server.routing === routing && server.instance === instance;
-      return isMeant ? (what === "requests" ? ["h"] : ["u", "t"]).map((lane) => `${lane}${server.pool}/${name}`) : [];
+      const meant = lanesOf(server).filter((lane) => isRequestLane(lane) === (what === "requests"));
+      return isMeant ? meant.map((lane) => `${lane}${server.pool}/${name}`) : [];
     });
     this.#state = null;
     for (const path of paths) await this.#api.ask(`disable server ${path};shutdown sessions server ${path}`);
@@ -130,7 +143,8 @@ export class Haproxy implements ProxyProgram {
       const spent = this.#pools.spent.get(pool);
       const before = spent?.worker === worker ? spent.traffic : noTraffic;
       const series = `${this.#folder.leaderOf("proxy")?.start}.${worker}.${pool}.${spent?.turn ?? 0}`;
-      return [{ routing, side, series, ...addTraffic(totalOf(pool), before, -1) }];
+      const traffic = addTraffic(totalOf(pool), before, -1);
+      return [{ routing, side, series, ...traffic, unanswered: Math.max(0, traffic.unanswered ?? 0) }];
     });
   }
 
@@ -148,12 +162,20 @@ export class Haproxy implements ProxyProgram {
     }
     const layout = layoutOf(table, this.#pools.bySide, tcpPorts);
     for (const [name, server] of layout.servers) this.#pools.servers.set(name, server);
-    return { frame: { pools, tcpPorts: tcpPorts.toSorted((a, b) => a - b) }, layout, faults };
+    let { http2 } = this.#pools.frame;
+    if (Object.values(table.routings).some(usesHttp2)) {
+      http2 ??= (await hasLua()) ? "judged" : "unjudged";
+      if (http2 === "unjudged")
+        faults.push("this HAProxy has no Lua, so a gRPC call that fails in its trailer counts as no error");
+    }
+    const frame = { pools, tcpPorts: tcpPorts.toSorted((a, b) => a - b), rules: rulesDigest(table.settings), http2 };
+    return { frame, layout, faults };
   }
 
   #writeFiles({ settings }: ProxyTable, frame: Frame, { servers, maps }: Layout): void {
     for (const map of mapNames) this.#folder.write(`${map}.map`, [...maps[map]].map((row) => `${row.join(" ")}\n`).join(""));
     this.#folder.write("latency.map", latencyMap);
+    this.#folder.write(grpcScriptFile, grpcScript);
     this.#folder.write("haproxy.cfg", configurationOf(settings, frame, servers));
   }
 
@@ -207,7 +229,11 @@ export class Haproxy implements ProxyProgram {
     if (unused.length === 0) return;
     const { worker, totalOf } = await this.#counters();
     for (const [key, pool] of unused) {
-      spent.set(pool, { worker, turn: (spent.get(pool)?.turn ?? 0) + 1, traffic: { ...totalOf(pool), inFlight: 0, queued: 0 } });
+      spent.set(pool, {
+        worker,
+        turn: (spent.get(pool)?.turn ?? 0) + 1,
+        traffic: { ...totalOf(pool), inFlight: 0, queued: 0, waiting: 0 },
+      });
       bySide.delete(key);
     }
   }
@@ -215,22 +241,12 @@ export class Haproxy implements ProxyProgram {
   /** Old workers add only what is open there. */
   async #counters(): Promise<{ readonly worker: number; readonly totalOf: (pool: number) => Traffic }> {
     const worker = await this.#api.workerPid();
-    const [all, latencies] = await Promise.all([this.#allStats(), this.#api.latencies()]);
+    const [all, answers] = await Promise.all([this.#allStats(), this.#api.answers()]);
     if (worker !== (await this.#api.workerPid())) throw new Error("HAProxy has reloaded meanwhile");
-    const backends = all.flatMap(({ old, stats }) =>
-      stats.flatMap((stat) => (stat.server === null ? [old === undefined ? stat : { ...stat, requests: 0, errors: 0 }] : [])),
-    );
+    const backends = all.flatMap(({ old, stats }) => stats.flatMap((stat) => (stat.server === null ? [{ ...stat, old }] : [])));
     const byPool = Map.groupBy(backends, ({ pool }) => pool);
     const totalOf = (pool: number): Traffic =>
-      (byPool.get(pool) ?? []).reduce<Traffic>(
-        (sum, { requests, errors, open, queued }) =>
-          addTraffic(sum, { requests, errors, latency: [], inFlight: Math.max(0, open - queued), queued }),
-        {
-          ...noTraffic,
-          errors: latencies.get(pool * bucketsPerPool + divertedBucket) ?? 0,
-          latency: noTraffic.latency.map((_, at) => latencies.get(pool * bucketsPerPool + at) ?? 0),
-        },
-      );
+      poolTraffic(byPool.get(pool) ?? [], (bucket) => answers.get(pool * bucketsPerPool + bucket));
     return { worker, totalOf };
   }
 
@@ -247,4 +263,28 @@ export class Haproxy implements ProxyProgram {
     if (frame === this.#pools.frame) this.#mayHaveOldWorkers = old.length > 0;
     return old;
   }
+}
+
+const sumOf = <T>(items: readonly T[], count: (item: T) => number | undefined): number =>
+  items.reduce((sum, item) => sum + (count(item) ?? 0), 0);
+
+/** HAProxy counts no request that got no answer. They are what the backends were given, less what the table has seen answered. */
+function poolTraffic(
+  backends: readonly (Stat & { readonly old: number | undefined })[],
+  answersIn: (bucket: number) => Answers | undefined,
+): Traffic {
+  const own = backends.filter(({ old }) => old === undefined);
+  const web = own.filter(({ lane }) => lane !== "t");
+  const buckets = noTraffic.latency.map((_, at) => answersIn(at));
+  const waiting = Math.max(0, sumOf(web, ({ open }) => open) - sumOf(buckets, (one) => one?.open));
+  return {
+    requests: sumOf(own, ({ requests }) => requests),
+    errors:
+      sumOf(own, ({ errors }) => errors) + sumOf(buckets, (one) => one?.failedCalls) + (answersIn(divertedBucket)?.count ?? 0),
+    latency: buckets.map((one) => one?.count ?? 0),
+    inFlight: sumOf(backends, ({ open, queued }) => Math.max(0, open - queued)),
+    queued: sumOf(backends, ({ queued }) => queued),
+    unanswered: Math.max(0, sumOf(web, ({ begun }) => begun) - sumOf(buckets, (one) => one?.count) - waiting),
+    waiting,
+  };
 }

@@ -1,16 +1,20 @@
 /**
- * A table as HAProxy's pools, servers and map rows. Users' text gets here only as hex digits, `\xHH` or a digest, so that no host,
+ * A table as HAProxy's pools, servers and map rows. Users' text gets here only as hex digits, Base64, `\xHH` or a digest, so that no host,
  * path or header can become configuration or a command.
  */
 import { addressText } from "@aether/core/kernel/address";
 import { anyHost, fallbacksOf, isHttp, planOf } from "@aether/core/routing/plan";
-import type { Instance, Routing, Rule } from "@aether/core/routing/spec";
+import type { HttpRoute, Instance, Routing, Rule } from "@aether/core/routing/spec";
 import type { ProxyTable } from "../ports.ts";
 import { digestOf } from "../visitors.ts";
 
 /** A pool has a backend for each: requests, upgraded connections, TCP. HAProxy can count and cut only by server. */
 export const lanes = ["h", "u", "t"] as const;
-export const mapNames = ["rules", "routes", "ports", "challenges"] as const;
+/** Instead of the first two, for a side that speaks HTTP/2. Only its calls pass the filter that reads gRPC's status. */
+export const http2Lane = "g";
+export const lanesOf = ({ http2 }: Pick<Server, "http2">): readonly string[] => (http2 ? [http2Lane, "t"] : lanes);
+export const isRequestLane = (lane: string): boolean => lane === "h" || lane === http2Lane;
+export const mapNames = ["lanes", "rules", "routes", "ports", "challenges"] as const;
 export type MapName = (typeof mapNames)[number];
 
 export interface Server {
@@ -21,6 +25,7 @@ export interface Server {
   readonly instance: string;
   /** Only in a side with fallbacks. HAProxy uses backup servers once it has marked all watched ones as down. */
   readonly role?: "watched" | "backup";
+  readonly http2?: true;
 }
 
 export const backupPrefix = "b";
@@ -44,9 +49,11 @@ export function layoutOf(
 ): Layout {
   const servers = new Map<string, Server>();
   const maps = { rules: new Map<string, string>(), routes: new Map<string, string>(), ports: new Map<string, string>() };
+  const http2Pools = new Map<string, string>();
   for (const [id, routing] of Object.entries(routings)) {
     const poolOf = (side: string): number => pools.get(sideKey(id, side)) ?? 0;
-    for (const { name, instances } of routing.sides) {
+    for (const { name, instances, http2 } of routing.sides) {
+      if (http2) http2Pools.set(String(poolOf(name)), http2Lane);
       const add = (instance: Instance, role?: Server["role"]): void => {
         const server = {
           pool: poolOf(name),
@@ -54,12 +61,15 @@ export function layoutOf(
           routing: id,
           instance: instance.id,
           ...(role && { role }),
+          ...(http2 && { http2 }),
         };
         const prefix = role === "backup" ? backupPrefix : "s";
         servers.set(prefix + digestOf(JSON.stringify(server)), { ...server, concurrency: routing.concurrency });
       };
       const fallbacks = fallbacksOf(planOf(routing), name);
-      const backups = routing.sides.flatMap((other) => (fallbacks.includes(other.name) ? other.instances : []));
+      const backups = routing.sides.flatMap((other) =>
+        fallbacks.includes(other.name) && other.http2 === http2 ? other.instances : [],
+      );
       for (const instance of instances) add(instance, backups.length > 0 ? "watched" : undefined);
       for (const instance of backups.slice(0, backupsMax)) add(instance, "backup");
     }
@@ -68,7 +78,7 @@ export function layoutOf(
       if (isHttp(route))
         maps.routes.set(
           `${route.host === anyHost ? "" : hex(route.host)}:${hex(route.path === "/" ? "/" : `${route.path}/`)}`,
-          row,
+          withOptions(route, row),
         );
       else if (tcpPorts.includes(route.port)) maps.ports.set(String(route.port), row);
     }
@@ -76,7 +86,14 @@ export function layoutOf(
   const answers = Object.entries(challenges).map(
     ([token, answer]) => [hex(token), Buffer.from(answer).toString("base64")] as const,
   );
-  return { servers, maps: { ...maps, challenges: new Map(answers) } };
+  return { servers, maps: { ...maps, lanes: http2Pools, challenges: new Map(answers) } };
+}
+
+/** "HTTPS|HOST|PREFIX|ROW" for a route that redirects or strips: "s", and two texts in Base64, or "-" for each. */
+function withOptions({ path, redirectHttps, redirectHost, stripPrefix }: HttpRoute, row: string): string {
+  const texts = [redirectHost, stripPrefix && path !== "/" ? path : undefined];
+  const options = [redirectHttps ? "s" : "-", ...texts.map((one) => (one === undefined ? "-" : btoa(one)))];
+  return options.every((option) => option === "-") ? row : [...options, row].join("|");
 }
 
 /** "POOL", or "RULES:SALT:POOL:BELOW:POOL:BELOW…" with "-" for no rules or salt. One row changes a split at once. Pool 0 answers 503. */

@@ -2,12 +2,13 @@
 import type { Traffic } from "@aether/core/routing/traffic";
 import type { ProxyTable } from "../ports.ts";
 import type { ProxyFolder } from "../proxy-folder.ts";
+import type { Frame } from "./configuration.ts";
 import { sideKey, type Server } from "./layout.ts";
 
 /** So many are there from the start: a new backend takes a reload. */
 const poolsMin = 64;
 
-interface Stored {
+interface Stored extends Pick<Frame, "rules" | "http2"> {
   readonly pools: readonly (readonly [string, number])[];
   readonly servers: readonly (readonly [string, Server])[];
   readonly spent: readonly (readonly [number, Spent])[];
@@ -30,7 +31,7 @@ export class Pools {
   readonly servers: Map<string, Server>;
   readonly spent: Map<number, Spent>;
   /** What the current worker was started with. */
-  frame: { readonly pools: number; readonly tcpPorts: readonly number[] };
+  frame: Frame;
 
   constructor(folder: ProxyFolder) {
     const stored = JSON.parse(folder.read("pools.json") || "null") as Stored | null;
@@ -38,7 +39,12 @@ export class Pools {
     this.bySide = new Map(stored?.pools);
     this.servers = new Map(stored?.servers);
     this.spent = new Map(stored?.spent);
-    this.frame = { pools: stored?.size ?? poolsMin, tcpPorts: stored?.tcpPorts ?? [] };
+    this.frame = {
+      pools: stored?.size ?? poolsMin,
+      tcpPorts: stored?.tcpPorts ?? [],
+      rules: stored?.rules,
+      http2: stored?.http2,
+    };
   }
 
   /** Gives each side a pool, and returns how many pools a worker must have. */
@@ -63,6 +69,8 @@ export class Pools {
       spent: [...spent],
       tcpPorts: frame.tcpPorts,
       size: frame.pools,
+      rules: frame.rules,
+      http2: frame.http2,
     };
     this.#folder.write("pools.json", JSON.stringify(stored));
   }

@@ -15,12 +15,22 @@ export interface Stat {
   readonly queued: number;
   readonly requests: number;
   readonly errors: number;
+  /** Requests or connections that it was given. */
+  readonly begun?: number;
 }
 
 export interface Workers {
   readonly current: number | null;
   /** They finish the connections that they had at a reload. */
   readonly old: readonly number[];
+}
+
+/** A key of the table `latency`. */
+export interface Answers {
+  readonly count: number;
+  /** Those whose body is still being sent. */
+  readonly open: number;
+  readonly failedCalls: number;
 }
 
 const commandsPerLine = 100;
@@ -86,8 +96,17 @@ export class RuntimeApi {
 
   /** Counts, by key. */
   async latencies(): Promise<ReadonlyMap<number, number>> {
-    const text = await this.ask("show table latency");
-    return new Map([...text.matchAll(/ key=(\d+) .*conn_cnt=(\d+)/g)].map(([, key, count]) => [Number(key), Number(count)]));
+    return new Map([...(await this.answers())].map(([key, { count }]) => [key, count]));
+  }
+
+  async answers(): Promise<ReadonlyMap<number, Answers>> {
+    const rows = [...(await this.ask("show table latency")).matchAll(/ key=(\d+) .*/g)];
+    return new Map(
+      rows.map(([row, key]) => {
+        const read = (pattern: RegExp): number => Number(pattern.exec(row)?.[1] ?? 0);
+        return [Number(key), { count: read(/ conn_cnt=(\d+)/), open: read(/ conn_cur=(\d+)/), failedCalls: read(/ gpc0=(\d+)/) }];
+      }),
+    );
   }
 }
 
@@ -95,7 +114,7 @@ function parseStats(text: string): readonly Stat[] {
   const [header = "", ...lines] = text.slice(2).split("\n");
   const columns = new Map(header.split(",").map((name, at) => [name, at]));
   return lines.flatMap((line) => {
-    const [, lane, pool] = /^([hut])([1-9]\d*),/.exec(line) ?? [];
+    const [, lane, pool] = /^([hugt])([1-9]\d*),/.exec(line) ?? [];
     if (lane === undefined) return [];
     const cells = line.split(",");
     const cell = (name: string): string => cells[columns.get(name) ?? -1] ?? "";
@@ -111,6 +130,7 @@ function parseStats(text: string): readonly Stat[] {
       queued: count("qcur"),
       requests: lane === "t" ? count("stot") : answers,
       errors: count(lane === "t" ? "econ" : "hrsp_5xx"),
+      begun: count("stot"),
     };
   });
 }

@@ -1,0 +1,28 @@
+/** The limits of an entrance, which both proxies keep to. It loads no Schema, so agents and proxies stay small. */
+import type { EntranceSettings } from "./settings.ts";
+
+export const defaultLimits = {
+  /** Of a request's target and header lines, or of an answer's header lines. */
+  headerBytes: 32_768,
+  connectMs: 2_000,
+  headerMs: 30_000,
+  keepAliveMs: 65_000,
+  queueMs: 30_000,
+  silenceMs: 300_000,
+  tunnelMs: 3_600_000,
+};
+export type Limits = Readonly<typeof defaultLimits>;
+
+export const headerLinesMax = 256;
+export const headerBytesRange = [4_096, 262_144] as const;
+export const limitMsRange = [100, 7 * 86_400_000] as const;
+export const trustedProxiesMax = 64;
+
+export const limitsOf = ({ limits }: Pick<EntranceSettings, "limits">): Limits => ({ ...defaultLimits, ...limits });
+
+/** The settings that level 6 added, as people type them. */
+export const level6Flags = ({ trustedProxies, proxyProtocol, limits }: Partial<EntranceSettings>): readonly string[] => [
+  ...(trustedProxies === undefined ? [] : ["--trusted-proxy"]),
+  ...(proxyProtocol === undefined ? [] : ["--proxy-protocol"]),
+  ...(limits === undefined ? [] : ["a limit of size or time"]),
+];

@@ -1,0 +1,50 @@
+import { retriesMax } from "../own-paths.ts";
+import type { Pool, Target, Use } from "./pool.ts";
+import type { Destination } from "./router.ts";
+
+const retryPauseMs = 1_000;
+
+/** Holds an instance for one use, and takes another when that fails. */
+export class Attempts implements Use {
+  readonly what: Use["what"];
+  readonly failed = new Set<Target>();
+  readonly cut: () => void;
+  pool: Pool;
+  #fallback: Pool | undefined;
+  readonly #attempt: (target: Target | null) => void;
+  #target: Target | null = null;
+  #retries = 0;
+  #pause: NodeJS.Timeout | undefined;
+  isOver = false;
+
+  constructor({ pool, fallback }: Destination, what: Use["what"], attempt: (target: Target | null) => void, cut: () => void) {
+    [this.pool, this.#fallback, this.what, this.#attempt, this.cut] = [pool, fallback, what, attempt, cut];
+  }
+
+  begin = (target: Target | null): void => {
+    this.#target = target;
+    if (target !== null && this.failed.has(target)) this.#pause = setTimeout(this.#attempt, retryPauseMs, target);
+    else this.#attempt(target);
+  };
+
+  /** False when the retries are used up. */
+  retry(isAtFault: boolean): boolean {
+    if (this.isOver || this.#target === null || this.#retries++ >= retriesMax) return false;
+    if (isAtFault) this.failed.add(this.#target);
+    this.pool.release(this, this.#target);
+    if (this.#fallback !== undefined && !this.pool.hasUntried(this)) {
+      // The visitor is served, and the verdict still learns of the failure.
+      this.pool.count(true);
+      [this.pool, this.#fallback] = [this.#fallback, undefined];
+    }
+    this.#target = null;
+    this.pool.acquire(this);
+    return true;
+  }
+
+  end(): void {
+    this.isOver = true;
+    clearTimeout(this.#pause);
+    this.pool.release(this, this.#target);
+  }
+}

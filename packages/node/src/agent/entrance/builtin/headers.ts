@@ -1,0 +1,43 @@
+/** Which headers the built-in proxy passes on. */
+import type { IncomingMessage } from "node:http";
+import { headerLinesMax, type Limits } from "@aether/core/entrance/limits";
+import { forwardingHeaders } from "./visitor.ts";
+
+/** Node frames a body anew, as these two say. Connection must not be able to name them, or the body would be read as a request. */
+const framing = new Set(["content-length", "transfer-encoding", "host"]);
+const hopByHop = new Set(["connection", "keep-alive", "proxy-connection", "upgrade"]);
+
+/** As HAProxy measures it: a request's target, each line as "name: value" with its end, and the empty line. */
+export const isTooLarge = ({ url, rawHeaders }: IncomingMessage, { headerBytes }: Limits): boolean =>
+  rawHeaders.length > 2 * headerLinesMax ||
+  rawHeaders.reduce((sum, part) => sum + part.length + 2, (url ?? "").length + 2) > headerBytes;
+
+/** Node then sends the header at once, and the instance decides whether the body is to come (RFC 9110, 10.1.1). */
+export const expectsContinue = ({ headers, httpVersion }: IncomingMessage): boolean =>
+  httpVersion === "1.1" && headers.expect?.toLowerCase() === "100-continue";
+
+export function requestHeaders(request: IncomingMessage, forwarding: readonly string[] = []): string[] {
+  const { headers } = request;
+  // Without a length Node would send an empty body in chunks.
+  const isBare = headers["content-length"] === undefined && headers["transfer-encoding"] === undefined;
+  const length = isBare && ["POST", "PUT", "PATCH"].includes(request.method ?? "") ? ["content-length", "0"] : [];
+  const passed = endToEnd(request, (name) => forwardingHeaders.has(name) || (name === "expect" && !expectsContinue(request)));
+  return [...(headers.host === undefined ? ["host", ""] : []), ...passed, ...length, ...forwarding];
+}
+
+/** Names and values in turn. */
+export function endToEnd({ rawHeaders, headers }: IncomingMessage, isLeftOut: (name: string) => boolean): string[] {
+  const named =
+    headers.connection
+      ?.toLowerCase()
+      .split(",")
+      .map((name) => name.trim()) ?? [];
+  const passed: string[] = [];
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const name = rawHeaders[at] ?? "";
+    const lower = name.toLowerCase();
+    if (isLeftOut(lower) || hopByHop.has(lower) || (named.includes(lower) && !framing.has(lower))) continue;
+    passed.push(name, rawHeaders[at + 1] ?? "");
+  }
+  return passed;
+}
