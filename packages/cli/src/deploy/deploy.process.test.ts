@@ -108,3 +108,25 @@ it("the log of a first release that has failed is the service's", { timeout: 200
   await typed("aether deploy dud.toml", 1);
   expect(await says("aether logs dud 2>&1")).toMatch(/dud-r1, which was rolled back.*no license/s);
 });
+
+it(
+  "a service that answers only to its own host passes its check, and a failed check's answer is shown",
+  { timeout: 200_000 },
+  async () => {
+    const server = `require("http").createServer((q, a) => a.writeHead(q.headers.host === "shop.example.test" ? 200 : 400)
+    .end("bad host " + q.headers.host)).listen(process.env.PORT)`;
+    const write = (more: string): void =>
+      writeFileSync(
+        join(shell.folder, "picky.toml"),
+        `name = "picky"\ndeployment = { strategy = "immediate", healthy_for = "0s" }\n[[services]]\ncpu = 0.05\nrestart.delay = "0s"
+      command = ["node", "-e", ${JSON.stringify(server)}]\nroutes = [{ host = "shop.example.test" }]
+      health = { path = "/up", interval = "200ms", ${more} }`,
+      );
+    write('grace = "1m"');
+    await typed("aether deploy picky.toml");
+    write('grace = "1s", failures = 1000, headers.Host = "other"');
+    expect(await says("aether deploy picky.toml --detach")).toMatch(/picky\.2/);
+    const shown = () => says("aether deploy status picky.2");
+    await expect.poll(shown, { timeout: 100_000, interval: 2_000 }).toContain("GET /up was answered with 400: bad host other");
+  },
+);

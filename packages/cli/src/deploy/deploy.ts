@@ -30,9 +30,10 @@ export const run: Run = async (call, shell) => {
   const blueprint = await readBlueprint(call, shell);
   const { name } = blueprint;
   const isDry = call.switched("dry-run");
-  const [preview, ofFile] = [previewOf(blueprint), warn(shell, fileWarnings(blueprint))];
+  const ofFile = warn(shell, fileWarnings(blueprint));
   if (isDry && (await readContexts(shell.home)).contexts.length === 0) {
     for (const { workload } of [...blueprint.services, ...(blueprint.jobs ?? [])]) await checkLocalArtifact(workload);
+    const preview = previewOf(blueprint);
     const words = `${blueprintText(preview)}the blueprint of ${name} is valid; there is no cluster to compare it with`;
     printResult(call, shell, { application: name, preview, warnings: ofFile }, words);
     return exit.done;
@@ -40,6 +41,7 @@ export const run: Run = async (call, shell) => {
   return withApplications(call, shell, async (connection) => {
     // What would be refused is refused before anything is uploaded.
     const planned = await submit(blueprint, connection, call, shell, true);
+    const preview = previewOf(blueprint, planned);
     const unknown = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant);
     const plan = isDry ? planned : await submit(blueprint, connection, call, shell, false);
     const result = { application: name, ...plan, warnings: [...ofFile, ...unknown, ...warn(shell, plan.warnings)] };

@@ -1,4 +1,5 @@
 /** What a blueprint would run. */
+import type { DeployPlan } from "@aether/core/application/shapes";
 import { declaredJob } from "@aether/core/blueprint/job";
 import type { Blueprint } from "@aether/core/blueprint/parse";
 import { isHttp, routeText, type Route } from "@aether/core/routing/spec";
@@ -9,10 +10,12 @@ export interface Previewed extends Unpinned {
   readonly routes: readonly Route[];
 }
 
-export function previewOf({ tenant, services, jobs = [] }: Blueprint): readonly Previewed[] {
+/** `plan` knows the number of instances that `aether scale` or a scaling policy has set. */
+export function previewOf({ tenant, services, jobs = [] }: Blueprint, plan?: DeployPlan): readonly Previewed[] {
   const ofServices = services.map(({ name, workload, settings, content: { routes } }) => {
     const { spec, sources } = unpinned(workload);
-    return { name, spec: { ...spec, replicas: settings.instances }, sources, routes };
+    const replicas = plan?.services.find((each) => each.name === name)?.total ?? settings.instances;
+    return { name, spec: { ...spec, replicas }, sources, routes };
   });
   const ofJobs = jobs.map((job) => {
     const { spec, sources } = unpinned(job.workload);
