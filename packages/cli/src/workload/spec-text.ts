@@ -39,6 +39,7 @@ export function specFacts({ type, schedule, tenant, labels, priority, spread, co
       .flat()
       .join(", "),
     schedule: schedule && `${schedule.cron} (${schedule.timeZone})`,
+    timeout: template.timeoutMs === undefined ? undefined : `${template.timeoutMs / 1_000} s`,
     image: fileText(template.image),
     artifact: template.unpack ? `${fileText(template.artifact)}, unpacked` : fileText(template.artifact),
     init: template.init && commandText(template.init.command),

@@ -3,7 +3,7 @@ import type { Condition } from "../kernel/condition.ts";
 import type { World } from "../kernel/world.ts";
 import { isActive, isUnready, placements, workloadOf, type Placement } from "../placement/state.ts";
 import { volumes, type VolumeRow } from "../volume/state.ts";
-import { overdueSince, wantsInstances, workloads, type WorkloadRow } from "../workload/state.ts";
+import { wantsInstances, workloads, type WorkloadRow } from "../workload/state.ts";
 import { presenceOf } from "./eligibility.ts";
 import { isReady } from "./instances.ts";
 import { promotionRefusal } from "./replicas.ts";
@@ -96,8 +96,8 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     recheckMs: 15_000,
     check(row, name, _world, now) {
       if (row.nextRunAt === null || (!wantsInstances(row) && now < row.nextRunAt)) return null;
-      // Time alone makes a run overdue, and the next one may follow at once.
-      if (overdueSince(row, now) === undefined) return "unknown";
+      // Time alone makes a run overdue. Due times that have piled up count also in the moment between two runs.
+      if (now < row.nextRunAt + 1_000) return "unknown";
       const hint =
         row.spec.template.timeoutMs === undefined ? "to see the run (a timeout in its file would end it)" : "to see the run";
       return { summary: `job ${name} is overdue: its run before has not ended`, next: { ...show(name), when: hint } };
