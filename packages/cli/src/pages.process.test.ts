@@ -25,7 +25,7 @@ describe.each(pages)("docs/%s, typed in on a real cluster", (page) => {
   let opened: PageShell | null = null;
   afterAll(async () => {
     // Workloads would outlive their killed agents.
-    if (page === "workloads.md") await opened?.run("aether cluster destroy --yes");
+    if (page === "workloads.md" || page === "getting-started.md") await opened?.run("aether cluster destroy --yes");
     await opened?.dispose();
   }, 120_000);
 
@@ -33,9 +33,14 @@ describe.each(pages)("docs/%s, typed in on a real cluster", (page) => {
     expect(commands.length).toBeGreaterThan(0);
     const shell = new PageShell();
     opened = shell;
+    // This page begins in an empty folder.
+    if (page === "getting-started.md") await shell.run("rm cluster.toml fixtures");
+    // Another test may have port 8080.
+    let url = "";
     for (const { line, text: command, exitCode, prints } of commands) {
-      const filled = names.fill(command);
+      const filled = names.fill(command).replace("curl http://127.0.0.1:8080/", `curl --noproxy '*' ${url}`);
       const { code, printed } = await shell.run(filled);
+      url = printed.find((each) => each.startsWith("http://")) ?? url;
       const where = `${page}:${line}: ${filled}\n${printed.join("\n")}\n`;
       expect(code, where).toBe(exitCode);
       const missing = prints === null ? null : names.firstMissing(prints, printed);

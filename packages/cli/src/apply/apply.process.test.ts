@@ -102,6 +102,23 @@ describe("aether cluster apply", () => {
     expect([there.code, there.stderr]).toEqual([exit.done, expect.not.stringContaining("apply the file")]);
   });
 
+  it("lets the members run workloads, without which a deployment is refused at once", async () => {
+    await operator.run("init", join(operator.folder, "app"));
+    expect(await operator.run("deploy", join(operator.folder, "app/blueprint.toml"))).toMatchObject({
+      code: exit.notReady,
+      stderr: expect.stringContaining("hint: add one: aether cluster scale --agents 1"),
+    });
+    write("[members]\nagents = true\nentrances = true\n");
+    await operator.json("cluster", "apply", "--config", changed, "--yes");
+    expect((await ask<{ entrances: unknown[] }>("/v1/entrances")).entrances).toHaveLength(3);
+    write("[members]\nagents = false\nentrances = false\n");
+    await operator.json("cluster", "apply", "--config", changed, "--yes");
+    expect(operator.instances("agent-instances")).toEqual([]);
+    await expect
+      .poll(async () => (await ask<{ entrances: unknown[] }>("/v1/entrances")).entrances, { timeout: 30_000 })
+      .toEqual([]);
+  });
+
   it("gives the budget back after its restarts, and a member refuses a restart while another has it", async () => {
     const addresses = (operator.journal().identity?.nodes ?? []).map(({ address }) => address);
     const holder = async () => (await ask<{ disruption: unknown }>("/v1/disruption")).disruption;

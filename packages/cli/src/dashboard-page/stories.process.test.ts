@@ -28,7 +28,9 @@ const confirm = (label: string) => tab.page.getByRole("dialog").getByRole("butto
 
 describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 }, () => {
   beforeAll(async () => {
-    await typed(`(cat fixtures/clusters/start.toml; printf '[members]\\nentrances = false\\n[backup]\\ndebounce = "1h"\\n') > start.toml`);
+    await typed(
+      `(cat fixtures/clusters/start.toml; printf '[members]\\nentrances = false\\n[backup]\\ndebounce = "1h"\\n') > start.toml`,
+    );
     await typed("aether cluster bootstrap --config start.toml && aether entrance open n1");
     await typed("aether run fixtures/workloads/hello.toml");
     await typed('cp fixtures/applications/shop/* . && sed -i \'s/"1m"/"30m"/; s/instances = 2/instances = 1/\' blueprint.toml');

@@ -2,6 +2,8 @@
 import type { CommandSpec, Flag } from "../shell/command.ts";
 import { allOutputs, detach, reason, tableAndJson, timeout, yes } from "../shell/flags.ts";
 
+export const blueprintDefault = "blueprint.toml";
+
 export const strategies = ["immediate", "rolling", "canary", "blue-green", "ab"] as const;
 
 const target = {
@@ -29,6 +31,19 @@ const verb = (name: string, summary: string, flags: readonly Flag[] = []): Comma
 
 export const deployCommands: readonly CommandSpec[] = [
   {
+    path: ["init"],
+    summary: "Write a small application that is ready to deploy",
+    about: "It writes blueprint.toml and server.cjs, and overwrites nothing.\nFor a cluster file: aether cluster init.",
+    examples: [
+      { line: "aether init", about: "in this folder; then: aether deploy" },
+      { line: "aether init shop --name shop", about: "in a new folder" },
+    ],
+    args: [{ name: "folder", about: "where to write it (this one)", optional: true, completion: "file" }],
+    flags: [{ name: "name", kind: "text", placeholder: "NAME", about: "of the application (hello)" }],
+    outputs: tableAndJson,
+    load: () => import("./init.ts"),
+  },
+  {
     path: ["deploy"],
     summary: "Release the application that a blueprint describes",
     about:
@@ -36,11 +51,13 @@ export const deployCommands: readonly CommandSpec[] = [
       "Exit code 1: it was rolled back. docs/blueprint-toml.md has every key.\nA small blueprint:\n\n" +
       '  name = "shop"\n  [[services]]\n  artifact = "./shop.jar"\n  instances = 3\n  [[services.routes]]\n  host = "shop.example.com"',
     examples: [
-      { line: "aether deploy blueprint.toml", about: "" },
+      { line: "aether deploy", about: "the blueprint.toml of this folder" },
       { line: "aether deploy blueprint.toml --strategy canary", about: "5%, 25%, 50%, 100%" },
       { line: "aether deploy blueprint.toml --dry-run", about: "check it; show the plan" },
     ],
-    args: [{ name: "file", about: "the blueprint; - for standard input", completion: "file" }],
+    args: [
+      { name: "file", about: `the blueprint (${blueprintDefault}); - for standard input`, optional: true, completion: "file" },
+    ],
     flags: [
       { name: "strategy", kind: "text", placeholder: "NAME", about: strategies.join(", "), completion: strategies },
       { name: "stage", kind: "text", placeholder: "NAME", about: "apply the blueprint's [stages.NAME]" },

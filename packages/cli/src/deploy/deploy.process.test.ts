@@ -109,6 +109,14 @@ it("the log of a first release that has failed is the service's", { timeout: 200
   expect(await says("aether logs dud 2>&1")).toMatch(/dud-r1, which was rolled back.*no license/s);
 });
 
+it.each([
+  ['command = ["no-such-program"]', /program: 3 nodes[^]*hint: install what is missing/],
+  ['command = "sleep 9"\nmemory = "1000GiB"', /memory: 3 nodes[^]*hint: no node has that much memory/],
+])("a release that no node can run fails at once, and holds up no other: %s", { timeout: 100_000 }, async (keys, said) => {
+  writeFileSync(join(shell.folder, "never.toml"), `name = "never"\n[[services]]\n${keys}\n`);
+  expect(await says("aether deploy never.toml", 1)).toMatch(said);
+});
+
 it(
   "a service that answers only to its own host passes its check, and a failed check's answer is shown",
   { timeout: 200_000 },

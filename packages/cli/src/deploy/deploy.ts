@@ -12,6 +12,7 @@ import { readContexts } from "../context/contexts.ts";
 import { pinnedPolicy } from "../scaling/pin-model.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
+import { refuseOtherKind } from "../shell/file-kind.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
 import { suggest } from "../shell/suggest.ts";
@@ -19,11 +20,12 @@ import { readTextFile } from "../shell/text-file.ts";
 import { beside, faultsFailure, surroundingsOf, withAbsolutePaths } from "../workload/file.ts";
 import { checkLocalArtifact, pinnedSpec } from "../workload/pin.ts";
 import { warn, warnOfUnknownNames } from "../workload/warnings.ts";
-import { strategies } from "./commands.ts";
+import { blueprintDefault, strategies } from "./commands.ts";
 import { followToConclusion } from "./follow.ts";
 import { blueprintText, fileWarnings, previewOf } from "./preview.ts";
 import { withApplications } from "./targets.ts";
 import { planLines } from "./text.ts";
+import { checkAgents } from "./unrunnable.ts";
 
 /** `aether deploy FILE`. */
 export const run: Run = async (call, shell) => {
@@ -43,6 +45,7 @@ export const run: Run = async (call, shell) => {
     const planned = await submit(blueprint, connection, call, shell, true);
     const preview = previewOf(blueprint, planned);
     const unknown = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant);
+    await checkAgents({ connection, call, shell }, planned);
     const plan = isDry ? planned : await submit(blueprint, connection, call, shell, false);
     const result = { application: name, ...plan, warnings: [...ofFile, ...unknown, ...warn(shell, plan.warnings)] };
     for (const service of plan.missing)
@@ -58,16 +61,19 @@ export const run: Run = async (call, shell) => {
   });
 };
 
+const blueprintPath = (call: Invocation): string => call.args["file"] ?? blueprintDefault;
+
 async function readBlueprint(call: Invocation, shell: Shell): Promise<Blueprint> {
-  const [path, stage] = [call.arg("file"), call.text("stage")];
+  const [path, stage] = [blueprintPath(call), call.text("stage")];
   const strategy = strategies.find((each) => each === call.text("strategy"));
   if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
   const verb = /[./]/.test(path)
     ? undefined
     : suggest(path, ["status", "promote", "rollback", "complete", "pause", "resume", "list", "show", "history"]);
-  const hint = verb === undefined ? "for an example, see: aether deploy --help" : `did you mean: aether deploy ${verb}`;
+  const hint = verb === undefined ? "name a blueprint, or write an example: aether init" : `did you mean: aether deploy ${verb}`;
   if (/\.jar$/i.test(path)) throw usage("that is a program, not a blueprint", hint);
   const text = await readTextFile(path, { what: "the blueprint", hint, decode: decodeToml });
+  refuseOtherKind(path, text, "blueprint");
   const parsed = parseBlueprint(text, surroundingsOf(path, shell.env), { stage, strategy });
   if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/blueprint-toml.md");
   return {
@@ -87,7 +93,7 @@ async function submit(
   const services = [];
   for (const { scaling, ...service } of parsed) {
     const policy =
-      scaling && (await pinnedPolicy(scaling, (written) => beside(call.arg("file"), written), connection, shell, !dryRun));
+      scaling && (await pinnedPolicy(scaling, (written) => beside(blueprintPath(call), written), connection, shell, !dryRun));
     const settings = { ...service.settings, ...(policy && { scaling: policy }) };
     services.push(
       declaredService({ ...service, scaling, settings }, await pinnedSpec(service.workload, connection, shell, !dryRun)),

@@ -12,6 +12,7 @@ import { waitFor, type Probed } from "../shell/wait.ts";
 import { logTail } from "../workload/conclusion.ts";
 import { readDeployment, readService } from "./targets.ts";
 import { nextText, stateText, stuckText } from "./text.ts";
+import { giveUpIfUnrunnable } from "./unrunnable.ts";
 
 export interface Following {
   readonly connection: Connection;
@@ -70,6 +71,7 @@ async function followDeployments(following: Following, ids: readonly string[], g
         if (text === undefined) continue;
         const polls = (stuckPolls.get(one.id) ?? 0) + 1;
         stuckPolls.set(one.id, polls);
+        if (polls % pollsBeforeNote === 0 && goal !== "back") await giveUpIfUnrunnable(following, one);
         if (polls === pollsBeforeNote) tell(`note: ${text}`);
       }
       const isOver = all.every(({ state }) => isFinal(state));

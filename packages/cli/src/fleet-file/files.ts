@@ -5,6 +5,7 @@ import { decodeToml } from "@aether/core/config/toml-text";
 import { parseDocument, type Document, type PlacedFault } from "@aether/core/fleet-file/read";
 import { counted } from "../shell/counted.ts";
 import { exit, Failure, usage, type ExitCode } from "../shell/failure.ts";
+import { refuseOtherKind } from "../shell/file-kind.ts";
 import { printable } from "../shell/printable.ts";
 import { homePath, readTextFile, unreadable } from "../shell/text-file.ts";
 
@@ -26,6 +27,7 @@ export async function readDocuments(paths: readonly string[]): Promise<readonly 
       decode: decodeToml,
     });
     if ((characters += text.length) > bytesMax) throw usage(`the files are longer than ${bytesMax} bytes together`, "name fewer");
+    refuseOtherKind(file, text, "fleet file");
     parsed.push(parseDocument(file === "-" ? "standard input" : file, text));
   }
   const faults = parsed.filter((each) => "message" in each);

@@ -24,6 +24,7 @@ import { readAuthorities } from "../identity/authority-file.ts";
 import { keptSecret, sourcesOf } from "../identity/cluster-secret.ts";
 import { counted } from "../shell/counted.ts";
 import { usage, type Failure } from "../shell/failure.ts";
+import { refuseOtherKind } from "../shell/file-kind.ts";
 import type { Shell } from "../shell/shell.ts";
 import { readTextFile } from "../shell/text-file.ts";
 import type { Journal, NodeSettings } from "../home/journal.ts";
@@ -66,6 +67,7 @@ const standIn = "a-secret-to-be-resolved";
 /** All faults of the file at once. Secrets that are missing are left to step 2 when they are all that is wrong. */
 export async function readClusterFile(file: string, shell: Shell): Promise<Did<ClusterPlan>> {
   const text = await readText(file);
+  refuseOtherKind(file, text, "cluster file");
   const parsed = parseClusterFile(text, sourcesOf(shell));
   const plain =
     "ok" in parsed

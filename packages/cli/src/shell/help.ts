@@ -2,14 +2,25 @@
 import { globalFlags, type CommandSpec, type Flag, type Group } from "./command.ts";
 import { nextWords } from "./parse.ts";
 
-const opening = "Aether runs fleets of machines from one replicated event log.";
+const opening = "Aether runs applications on fleets of machines, from one replicated event log.";
 const firstSteps = [
-  ["aether cluster init", "write a cluster file to begin with"],
-  ["aether cluster bootstrap --config cluster.toml", "make the cluster that it describes"],
-  ["aether cluster status", "see its members"],
-  ["aether settings set cpu_warning 0.8", "write something"],
-  ["aether events --follow", "watch everything that happens"],
+  ["aether cluster bootstrap", "make a cluster on this computer"],
+  ["aether init", "write a small application"],
+  ["aether deploy", "release it; prints its URL"],
+  ["aether logs hello", "read its output"],
+  ["aether dashboard", "see it all in a browser"],
 ] as const;
+
+/** The headings of `aether --help`, each with its commands. What has none stands under "Other". */
+const topics: Readonly<Record<string, string>> = {
+  "Start here": "run deploy logs dashboard init",
+  Applications: "apps workload top exec shell cp scale scaling rollback secret volume artifact",
+  Traffic: "routes entrance tls service",
+  "Clusters and nodes": "cluster node agent host cloud backup apply export settings pool auction rebalance fence reboot",
+  Monitoring: "health alerts events history audit thresholds otlp",
+  "People and access": "context login logout operator oidc tenant",
+  "Bare metal": "machine enrollment class profile disk-policy network image chassis lab inventory",
+};
 
 /** Help for a command, a group or, with an empty path, for `aether` itself. */
 export function renderHelp(path: readonly string[], commands: readonly CommandSpec[], groups: readonly Group[]): string {
@@ -64,10 +75,11 @@ function groupHelp(path: readonly string[], commands: readonly CommandSpec[], gr
   const examples =
     path.length === 0 ? firstSteps : below.flatMap((c) => c.examples.slice(0, 1)).map((e) => [e.line, e.about] as const);
   const prefix = ["aether", ...path].join(" ");
+  const entries = entriesBelow(path, commands, groups);
   return [
     `${group === undefined ? opening : `${group.summary}.`}\n`,
     section("Examples", examples),
-    section("Commands", entriesBelow(path, commands, groups)),
+    ...(path.length === 0 ? byTopic(entries) : [section("Commands", entries)]),
     section(
       "For every command",
       globalFlags.map((flag) => [titleOfFlag(flag), flag.about] as const),
@@ -76,6 +88,17 @@ function groupHelp(path: readonly string[], commands: readonly CommandSpec[], gr
   ]
     .filter((part) => part !== "")
     .join("\n");
+}
+
+function byTopic(entries: Entries): readonly string[] {
+  const room = Math.max(...entries.map(([word]) => word.length));
+  const rowsOf = (words: readonly string[]): Entries =>
+    words.flatMap((word) => entries.filter(([own]) => own === word)).map(([word, summary]) => [word.padEnd(room), summary]);
+  const placed = Object.values(topics).join(" ").split(" ");
+  return [
+    ...Object.entries(topics).map(([title, words]) => section(title, rowsOf(words.split(" ")))),
+    section("Other", rowsOf(entries.map(([word]) => word).filter((word) => !placed.includes(word)))),
+  ];
 }
 
 function section(title: string, rows: readonly (readonly [string, string])[]): string {

@@ -3,7 +3,7 @@ import { commands, groups } from "../commands.ts";
 import { globalFlags } from "./command.ts";
 import { exit, Failure } from "./failure.ts";
 import { renderHelp } from "./help.ts";
-import { parseCommandLine, parseDuration } from "./parse.ts";
+import { nextWords, parseCommandLine, parseDuration } from "./parse.ts";
 
 const parse = (line: string) => parseCommandLine(line.split(" ").filter(Boolean), commands, groups);
 const parsed = (line: string) => {
@@ -102,6 +102,51 @@ describe("a command line", () => {
     expect(refused.code).toBe(exit.usage);
     expect(refused.message).toContain(message);
     expect(refused.hint).toContain(hint);
+  });
+
+  it.each([
+    ["ls", "aether workload list"],
+    ["list", "aether workload list"],
+    ["get pods", "aether workload list"],
+    ["get nodes -o wide", "aether node list"],
+    ["get svc", "aether service list"],
+    ["describe node n1", "aether node show"],
+    ["describe api", "aether workload show"],
+    ["inspect api", "aether workload show"],
+    ["delete api", "aether workload remove"],
+    ["delete secret db", "aether secret remove"],
+    ["up", "aether deploy"],
+    ["compose up", "aether deploy"],
+    ["down", "aether apps remove"],
+    ["compose down", "aether apps remove"],
+    ["console api", "aether shell"],
+    ["ssh api", "aether shell"],
+    ["edit api", "change its file"],
+    ["secret get db", "no command shows a value"],
+    ["describe secret db", "no command shows a value"],
+    ["workload ls", "aether workload list"],
+    ["volume rm data", "aether volume remove"],
+    ["artifact rm a", "aether artifact delete"],
+    ["node ls", "aether node list"],
+    ["nodes ls", "aether node list"],
+    ["node status", "aether node show"],
+    ["job stop api", "aether workload stop"],
+    ["job run api.nomad", "aether run FILE"],
+    ["rollout undo api", "aether rollback"],
+    ["cordon n1", "aether node drain"],
+    ["ui", "aether dashboard"],
+    ["scale api --replicas 3", "--instances"],
+    ["scale api --replicas=3", "--instances"],
+    ["deploy -f blueprint.toml", "without a flag"],
+  ])("leads from another tool's `%s` to the right command", (line, hint) => {
+    expect(failure(line).hint).toContain(hint);
+  });
+
+  it("lists first what runs something, and every command under one heading", () => {
+    const help = renderHelp([], commands, groups);
+    const listed = [...help.matchAll(/^ {2}([a-z-]+) {2,}[A-Z]/gm)].map(([, word]) => word);
+    expect(listed.slice(0, 4)).toEqual(["run", "deploy", "logs", "dashboard"]);
+    expect(listed.toSorted()).toEqual(nextWords([], commands, groups).toSorted());
   });
 
   it("asks for help with --help at every level, also where something else is missing", () => {

@@ -1,6 +1,7 @@
 /** From words to an invocation. Flags may stand anywhere after the command's own words; `--` ends them. */
 import { globalFlags, type CommandSpec, type Flag, type Group, type Invocation, type OutputFormat } from "./command.ts";
 import { usage } from "./failure.ts";
+import { habitHint } from "./habits.ts";
 import { flagMs } from "./span.ts";
 import { suggest } from "./suggest.ts";
 import { homePath } from "./text-file.ts";
@@ -14,11 +15,11 @@ type Value = string | number | true | readonly string[];
 
 /** Throws a usage Failure that names what is wrong, what would be right and where to read on. */
 export function parseCommandLine(words: readonly string[], commands: readonly CommandSpec[], groups: readonly Group[]): Parsed {
-  const { path, rest, unknown, helpAsked } = findPath(meant(words), commands, groups);
+  const { path, rest, unknown, next, helpAsked } = findPath(meant(words), commands, groups);
   const command = commands.find((candidate) => samePath(candidate.path, path));
   if (command === undefined) {
     if (unknown === undefined && (helpAsked || (rest.length === 0 && path.length === 0))) return { kind: "help", path };
-    throw missingCommand(path, unknown, commands, groups);
+    throw missingCommand(path, [unknown, next], commands, groups);
   }
   try {
     return parseCall(command, rest);
@@ -27,9 +28,9 @@ export function parseCommandLine(words: readonly string[], commands: readonly Co
     if (!groups.some((group) => samePath(group.path, path))) throw error;
     const isVerb =
       unknown === undefined ||
-      habitHint(["aether", ...path].join(" "), unknown) !== undefined ||
+      (!unknown.startsWith("-") && habitHint(path, unknown, next, (group) => nextWords(group, commands, groups)) !== undefined) ||
       suggest(unknown, nextWords(path, commands, groups)) !== undefined;
-    throw isVerb ? missingCommand(path, unknown, commands, groups) : error;
+    throw isVerb ? missingCommand(path, [unknown, next], commands, groups) : error;
   }
 }
 
@@ -77,25 +78,8 @@ function findPath(words: readonly string[], commands: readonly CommandSpec[], gr
   rest.push(...words.slice(at));
   /** The word that names nothing below the path; where the path is a command, its first argument or flag. */
   const unknown = words[at];
-  return { path, rest, unknown, helpAsked: rest.includes("--help") || rest.includes("-h") };
+  return { path, rest, unknown, next: words[at + 1], helpAsked: rest.includes("--help") || rest.includes("-h") };
 }
-
-/** Hints for what Docker and Nomad have taught people to write. */
-const habits = new Map([
-  ["ps", "did you mean: aether workload list"],
-  ["job", "did you mean: aether workload"],
-  ["rm", "did you mean: aether workload remove WORKLOAD"],
-  ["stop", "did you mean: aether workload stop WORKLOAD, or: aether cluster stop"],
-  ["start", "did you mean: aether workload start WORKLOAD, or: aether cluster start"],
-  ["workload status", "did you mean: aether workload show WORKLOAD"],
-  ["workload scale", "change replicas in its file, then: aether run FILE"],
-  ["fence status", "did you mean: aether fence list"],
-  ["logs --tail", "did you mean: --lines"],
-  ["exec -it", "for a terminal: aether shell WORKLOAD"],
-  ["cp -r", "folders are copied without it"],
-]);
-const habitHint = (line: string, word: string): string | undefined =>
-  habits.get([...line.split(" ").slice(1), word.split("=", 1)[0]].join(" "));
 
 /** What ends in this word: `aether status` is `aether cluster status`. */
 function elsewhere(word: string, commands: readonly CommandSpec[]): string | undefined {
@@ -105,7 +89,7 @@ function elsewhere(word: string, commands: readonly CommandSpec[]): string | und
 
 function missingCommand(
   path: readonly string[],
-  word: string | undefined,
+  [word, next]: readonly (string | undefined)[],
   commands: readonly CommandSpec[],
   groups: readonly Group[],
 ) {
@@ -118,7 +102,8 @@ function missingCommand(
   const longer = path.length === 0 ? elsewhere(word, commands) : undefined;
   const right = longer ?? (near === undefined ? undefined : `${prefix} ${near}`);
   const hint = right === undefined ? `see: ${prefix} --help` : `did you mean: ${right}`;
-  return usage(`${prefix} has no command ${JSON.stringify(word)}`, habitHint(prefix, word) ?? hint);
+  const habit = habitHint(path, word, next, (group) => nextWords(group, commands, groups));
+  return usage(`${prefix} has no command ${JSON.stringify(word)}`, habit ?? hint);
 }
 
 /** What may follow a path, in the order of the table. */
@@ -193,7 +178,7 @@ function unknownFlag(word: string, flags: readonly Flag[], line: string) {
   );
   return usage(
     `${line} has no flag ${word.split("=", 1)[0]}`,
-    habitHint(line, word) ?? (near === undefined ? `see: ${line} --help` : `did you mean: --${near}`),
+    habitHint(line.split(" ").slice(1), word) ?? (near === undefined ? `see: ${line} --help` : `did you mean: --${near}`),
   );
 }
 

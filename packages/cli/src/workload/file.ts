@@ -10,6 +10,7 @@ import { isName, name as nameValue } from "@aether/core/workload-file/values";
 import { specBytesMax } from "@aether/core/workload-spec/spec";
 import { counted } from "../shell/counted.ts";
 import { usage, type Failure } from "../shell/failure.ts";
+import { refuseOtherKind } from "../shell/file-kind.ts";
 import { faultText } from "../shell/machine-fault.ts";
 import { printable } from "../shell/printable.ts";
 import { homePath, readTextFile } from "../shell/text-file.ts";
@@ -31,6 +32,7 @@ export async function readWorkloadFile(
     hint: "for an example, see: aether run --help",
     decode: decodeToml,
   });
+  refuseOtherKind(path, text, "workload file");
   const parsed = parseWorkloadFile(text, surroundingsOf(path, env), name ?? basename(path, extname(path)));
   if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/workload-toml.md");
   return { ...withAbsolutePaths(path, parsed.ok), name: name ?? parsed.ok.name };

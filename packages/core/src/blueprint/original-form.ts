@@ -10,6 +10,8 @@ export interface Translated {
   /** With paths of the file. */
   readonly faults: readonly SpecFault[];
   readonly warnings: readonly string[];
+  /** The places in `services` of slices: each gets a port, so that instances can share a node. */
+  readonly slices?: ReadonlySet<number>;
   /** Where a key of `tree` stands in the file. */
   readonly placeOf: (path: Path) => Path;
 }
@@ -19,12 +21,14 @@ const nameOf = (artifactId: string): string => artifactId.toLowerCase().replaceA
 
 export function translate(written: Table): Translated {
   const translator = new Translator();
-  return { tree: translator.top(written), faults: translator.faults, warnings: translator.warnings, placeOf: translator.placeOf };
+  const { faults, warnings, slices, placeOf } = translator;
+  return { tree: translator.top(written), faults, warnings, slices, placeOf };
 }
 
 class Translator {
   readonly faults: SpecFault[] = [];
   readonly warnings: string[] = [];
+  readonly slices = new Set<number>();
   /** By today's path. */
   readonly #places = new Map<string, Path>();
 
@@ -58,6 +62,7 @@ class Translator {
       slice["artifact"] = `${artifactId}:${version}`;
       if (slice["name"] === undefined) this.#places.set(`services.${at}.name`, ["slices", at, "artifact"]);
       slice["name"] ??= nameOf(artifactId);
+      this.slices.add(at);
     }
     this.#move(slice, ["services", at], "minAvailable", "min_available");
     return slice;

@@ -59,6 +59,14 @@ describe("a blueprint", () => {
     expect(toSpec(service!.workload.file, {}).template).toMatchObject({ ports: [{ protocol: "http" }], health: { type: "tcp" } });
   });
 
+  it("gives a slice a port without a check, and says that nothing leads to it", () => {
+    const { services, warnings } = read(original);
+    const { ports, health } = toSpec(services[0]!.workload.file, {}).template;
+    expect([ports.map(({ name }) => name), health]).toEqual([["http"], undefined]);
+    expect(warnings.at(-1)).toContain("[[slices.routes]]");
+    expect(toSpec(read(small).services[0]!.workload.file, {}).template.ports).toEqual([]);
+  });
+
   it("turns each strategy into steps", () => {
     const last = [100, 100, 0];
     expect(stepsOf(small, "immediate")).toEqual([last]);
@@ -86,7 +94,11 @@ describe("a blueprint", () => {
   it("may have the original's form", () => {
     expect(read(original.replaceAll("\n", "\r\n"))).toMatchObject({
       name: "my-app",
-      warnings: [expect.stringMatching(/security/), expect.stringMatching(/schema_required/)],
+      warnings: [
+        expect.stringMatching(/security/),
+        expect.stringMatching(/schema_required/),
+        expect.stringMatching(/no slice has a route/),
+      ],
       services: [
         {
           name: "my-service",

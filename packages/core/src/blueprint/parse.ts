@@ -53,7 +53,7 @@ function parseTree(written: Table, positions: Positions, around: Surroundings, {
   const translated = translate(written);
   const staged = applyStage(translated.tree, stage);
   const reader = new Reader(around);
-  const blueprint = readBlueprint(reader, staged.tree, around, strategy);
+  const blueprint = readBlueprint(reader, staged.tree, around, strategy, translated.slices);
 
   /** A service's variable may be the application's, and any key may be the stage's. */
   const placeOf = (path: Path): Path => {
@@ -70,7 +70,9 @@ function parseTree(written: Table, positions: Positions, around: Surroundings, {
     ...staged.faults,
     ...reader.faults.map((fault) => ({ ...fault, path: placeOf(fault.path) })),
   ];
-  if (faults.length === 0) return { ok: { ...blueprint, warnings: translated.warnings } };
+  const isHidden = (translated.slices?.size ?? 0) > 0 && blueprint.services.every(({ content }) => content.routes.length === 0);
+  const hidden = isHidden ? ['no slice has a route, so no entrance leads to any; add [[slices.routes]] with path = "/"'] : [];
+  if (faults.length === 0) return { ok: { ...blueprint, warnings: [...translated.warnings, ...hidden] } };
   const errors = faults.map(({ path, message, hint }) => ({
     ...positions.of(path),
     key: path.join("."),
@@ -86,6 +88,7 @@ function readBlueprint(
   tree: Table,
   around: Surroundings,
   strategy: Strategy | undefined,
+  slices: ReadonlySet<number> | undefined,
 ): Omit<Blueprint, "warnings"> {
   const others = ["services", "jobs", "deployment", "scaling", "environment", "stages"];
   const strays = Object.keys(tree).filter(
@@ -107,7 +110,9 @@ function readBlueprint(
   const defaultName = tables.length === 1 && name.length <= 32 ? name || "service" : undefined;
   const scaling = readScaling(reader, tree["scaling"], ["scaling"]);
   const shared = { around, version, deployment, scaling, strategy, defaultName, environment: tree["environment"] };
-  const services = tables.map((table, at) => readService(reader, table, ["services", at], shared));
+  const services = tables.map((table, at) =>
+    readService(reader, table, ["services", at], { ...shared, isSlice: slices?.has(at) }),
+  );
 
   const seen = new Set<string>();
   const once = (what: string, path: Path): void => {

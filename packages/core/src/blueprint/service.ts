@@ -34,6 +34,8 @@ export interface Shared {
   readonly deployment: DeploymentTable;
   readonly scaling: ScalingTable | undefined;
   readonly strategy: Strategy | undefined;
+  /** Of the original form. */
+  readonly isSlice?: boolean | undefined;
 }
 
 export const declaredService = ({ name, settings, content }: ParsedService, spec: WorkloadSpec): DeclaredService => ({
@@ -71,7 +73,7 @@ export function readService(reader: Reader, table: Table, path: Path, shared: Sh
   if (minAvailable !== null && "max_unavailable" in table)
     reader.fault([...path, "min_available"], "max_unavailable is given as well", "write only one of the two");
 
-  const workload = readWorkload(reader, withDefaults(ofWorkload, hasRoutes, shared.environment), path, shared.around);
+  const workload = readWorkload(reader, withDefaults(ofWorkload, hasRoutes, shared), path, shared.around);
   const deployment = { ...shared.deployment, ...readDeployment(reader, table["deployment"], [...path, "deployment"]) };
   const rollout = rolloutOf(deployment, shared.strategy);
 
@@ -125,11 +127,17 @@ function divided(reader: Reader, table: Table, path: Path): { readonly own: Tabl
 }
 
 /** Without a check, an instance would get requests before it listens. */
-function withDefaults(table: Table, hasRoutes: boolean, environment: unknown): Table {
+function withDefaults(table: Table, hasRoutes: boolean, { environment, isSlice }: Shared): Table {
   const ports = table["ports"] ?? (hasRoutes ? [{ name: "http" }] : undefined);
   const hasTcp = Array.isArray(ports) && ports.some((port) => isTable(port) && port["protocol"] !== "udp");
   const health = table["health"] ?? (hasTcp && !("readiness" in table) ? { interval: "2s" } : undefined);
-  const filled = { ...table, ports, health, environment: laid(environment, table["environment"]) };
+  // A slice that asked for no port need not listen: it gets one, and no check.
+  const filled = {
+    ...table,
+    ports: ports ?? (isSlice === true ? [{ name: "http" }] : undefined),
+    health,
+    environment: laid(environment, table["environment"]),
+  };
   return Object.fromEntries(Object.entries(filled).filter(([, value]) => value !== undefined));
 }
 

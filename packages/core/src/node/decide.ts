@@ -29,15 +29,11 @@ function need(world: World, name: string): NodeRow | Rejection {
 /** The event if the table allows it from where the node is; otherwise a refusal with `hint`. */
 function step(row: NodeRow, event: DomainEvent, hint: string): Decision {
   if (dutyAfter(row.duty, event.type) !== undefined && !row.left) return { events: [event] };
-  return illegal(row, event.type, hint);
+  return illegal(row, hint);
 }
 
-const illegal = (row: NodeRow, event: string, hint: string): Rejection =>
-  reject(
-    "illegal_transition",
-    `node ${row.name} ${row.left ? "has left" : `is ${dutyWord(row.duty)}`}: ${event} is not possible`,
-    hint,
-  );
+const illegal = (row: NodeRow, hint: string): Rejection =>
+  reject("illegal_transition", `node ${row.name} ${row.left ? "has left" : `is ${dutyWord(row.duty)}`}`, hint);
 
 /** A member's certificate speaks for its own node only. */
 function notItself(name: string, context: DecideContext): Rejection | null {
@@ -98,7 +94,7 @@ export function decideMove(world: World, command: typeof commands.MoveNode.Type,
   if (!hasJoined(row))
     return reject("conflict", `node ${row.name} has not joined yet`, "a node that is expected comes with JoinNode");
   if (row.address === address) return nothing;
-  if (row.left) return illegal(row, "NodeMoved", "a node that has left is not reached any more");
+  if (row.left) return illegal(row, "a node that has left is not reached any more");
   return { events: [events.NodeMoved.of(row.name, { member, address })] };
 }
 
@@ -171,7 +167,7 @@ export function decideShutDown(world: World, command: typeof commands.ShutDownNo
   const loss = force ? null : volumeRefusal(row.name, volumesOn(world, row.name));
   if (loss !== null) return loss;
   if (!force && row.duty !== "decommissioned") {
-    return illegal(row, "NodeShutdownStarted", `drain it first: aether node drain ${row.name}; or use force and a reason`);
+    return illegal(row, `drain it first: aether node drain ${row.name}; or add --force --reason TEXT`);
   }
   const started = events.NodeShutdownStarted.of(row.name, { forced: force, reason });
   const decision = step(row, started, "it is on its way out already");
@@ -205,7 +201,7 @@ export function decideForget(world: World, command: typeof commands.ForgetNode.T
   const row = need(world, command.id);
   if ("rejected" in row) return row;
   if (row.left) return { events: [events.NodeForgotten.of(row.name, {})] };
-  return illegal(row, "NodeForgotten", `only a node that has left can be forgotten: aether node shutdown ${row.name}`);
+  return illegal(row, `only a node that has left can be forgotten: aether node shutdown ${row.name}`);
 }
 
 const contactEvents = { NodeSuspected: events.NodeSuspected, NodeLost: events.NodeLost, NodeReturned: events.NodeReturned };
@@ -213,7 +209,7 @@ const contactEvents = { NodeSuspected: events.NodeSuspected, NodeLost: events.No
 export function decideContact(world: World, command: typeof commands.RecordContact.Type): Decision {
   const row = need(world, command.id);
   if ("rejected" in row) return row;
-  if (row.left) return illegal(row, "contact", "nobody listens for a node that has left");
+  if (row.left) return illegal(row, "nobody listens for a node that has left");
   const event = contactEvent(row.contact, command.contact);
   return event === undefined ? nothing : { events: [contactEvents[event].of(row.name, {})] };
 }

@@ -1,0 +1,37 @@
+/** Four commands take files. One that is given another's says whose it is, instead of listing every key as a fault. */
+import { parseTomlText } from "@aether/core/config/toml-text";
+import { quoted } from "@aether/core/text/shell-quote";
+import { usage } from "./failure.ts";
+import { printable } from "./printable.ts";
+
+/** `keys`: at the top of such a file, and of no other kind. */
+const kinds = {
+  blueprint: { keys: "services slices jobs deployment stages", command: (file: string) => `aether deploy ${file}` },
+  "workload file": { keys: "command artifact image kernel runtime", command: (file: string) => `aether run ${file}` },
+  "cluster file": {
+    keys: "cluster cloud",
+    command: (file: string) =>
+      `aether cluster bootstrap --config ${file}, or for a cluster that runs: aether cluster apply --config ${file}`,
+  },
+  "fleet file": {
+    keys: "networks disk_policies profiles classes pools rules nodes host_deployments service_policies",
+    command: (file: string) => `aether apply -f ${file}`,
+  },
+};
+
+export type FileKind = keyof typeof kinds;
+
+/** Throws only when the text has keys of exactly one kind, and that is another: a file with a stray key gets its own faults. */
+export function refuseOtherKind(path: string, text: string, wanted: FileKind): void {
+  const parsed = parseTomlText(text);
+  if ("fault" in parsed) {
+    if (/\.(?:ya?ml|hcl|nomad)$/i.test(path))
+      throw usage(`${printable(path)} is not TOML, as a ${wanted} must be`, "for an example of an application: aether init");
+    return;
+  }
+  const found = Object.entries(kinds).filter(([, { keys }]) => keys.split(" ").some((key) => Object.hasOwn(parsed.tree, key)));
+  const [only, second] = found;
+  if (only === undefined || second !== undefined || only[0] === wanted) return;
+  const file = printable(/^[\w./~+:@%=-]+$/.test(path) ? path : quoted(path));
+  throw usage(`${path === "-" ? "standard input" : printable(path)} is a ${only[0]}, not a ${wanted}`, only[1].command(file));
+}

@@ -1,0 +1,96 @@
+/** Hints for what kubectl, Docker, Compose and Nomad have taught people to write. A key is a command line without `aether`. */
+
+const meant = (line: string): string => `did you mean: ${line}`;
+const listing = meant("aether workload list");
+const showing = meant("aether workload show WORKLOAD");
+const removing = meant("aether workload remove WORKLOAD, or: aether apps remove NAME");
+const terminal = "for a terminal: aether shell WORKLOAD";
+const noValue = "no command shows a value; which secrets there are: aether secret list";
+
+const hints: readonly (readonly [typed: string, hint: string])[] = [
+  ["ps, ls, list, get, pods, containers, alloc, allocs", listing],
+  ["job, jobs, container, pod", meant("aether workload")],
+  ["describe, inspect, show, info, workload status", showing],
+  ["rm, delete, remove, kill", removing],
+  ["stop", meant("aether workload stop WORKLOAD, or: aether cluster stop")],
+  ["start", meant("aether workload start WORKLOAD, or: aether cluster start")],
+  ["restart", meant("aether workload restart WORKLOAD")],
+  ["up, compose, stack", meant("aether deploy")],
+  ["down, undeploy, compose down", meant("aether apps remove NAME")],
+  ["create, workload run, workload create, workload apply, job run", meant("aether run FILE, or: aether deploy FILE")],
+  ["edit, patch, update, workload edit, workload update", "change its file, then: aether deploy FILE, or: aether run FILE"],
+  ["plan, validate, diff, job plan", meant("aether deploy FILE --dry-run, or: aether run FILE --dry-run")],
+  ["rollout, deployment, deployments", meant("aether deploy status")],
+  ["rollout undo, revert, job revert", meant("aether rollback NAME")],
+  ["ssh, console, attach, sh, bash, workload shell, exec -it, exec -ti", terminal],
+  ["workload exec, alloc exec", meant("aether exec WORKLOAD -- COMMAND")],
+  ["log, workload logs, alloc logs, job logs", meant("aether logs WORKLOAD")],
+  ["ui, gui, web, proxy", meant("aether dashboard")],
+  ["stats", meant("aether node top")],
+  ["cordon", meant("aether node drain NODE")],
+  ["uncordon", meant("aether node undrain NODE")],
+  ["members, server, cluster-info", meant("aether cluster status")],
+  ["config, use-context", meant("aether context list")],
+  ["ingress, expose, port-forward, port", "a route in the blueprint leads to a service; see: aether routes list"],
+  ["images, push, pull, build", "programs are uploaded as artifacts; see: aether artifact list"],
+  ["namespace, namespaces", meant("aether tenant list")],
+  ["secret get, secret show, secret read, secret cat, secret describe, secret inspect", noValue],
+  ["node cordon", meant("aether node drain NODE")],
+  ["node uncordon", meant("aether node undrain NODE")],
+  ["node remove, node rm, node delete", meant("aether node shutdown NODE")],
+  ["cluster create, cluster up", meant("aether cluster bootstrap")],
+  ["cluster delete, cluster down, cluster rm", meant("aether cluster destroy")],
+  ["workload scale", "change replicas in its file, then: aether run FILE"],
+  ["fence status", meant("aether fence list")],
+  ["logs --tail", meant("--lines")],
+  ["scale --replicas, scale --count", meant("--instances")],
+  ["run -f, run --file, deploy -f, deploy --file", "name the file without a flag"],
+  [
+    "run --image, run -p, run -e, run -it, run --rm",
+    "that is a key of the workload file; for an example, see: aether run --help",
+  ],
+  ["cp -r", "folders are copied without it"],
+];
+const habits = new Map(hints.flatMap(([typed, hint]) => typed.split(", ").map((line) => [line, hint] as const)));
+
+/** Other words for a verb. The first of a value that the group has is the one meant. */
+const verbs = new Map<string, readonly string[]>([
+  ...["ls", "ps"].map((word) => [word, ["list", "status"]] as const),
+  ...["get", "describe", "inspect", "status", "info", "show"].map((word) => [word, ["show", "get", "status", "list"]] as const),
+  ...["rm", "delete", "del", "remove"].map((word) => [word, ["remove", "delete", "revoke", "close"]] as const),
+  ...["create", "add", "put", "update"].map((word) => [word, ["set", "create", "add", "upload", "open"]] as const),
+]);
+
+/** kubectl's kinds, and the group that has such things. */
+const kinds: readonly (readonly [RegExp, string])[] = [
+  [/^(?:pods?|po|jobs?|cronjobs?|workloads?)$/, "workload"],
+  [/^(?:nodes?|no)$/, "node"],
+  [/^(?:deployments?|deploy)$/, "deploy"],
+  [/^(?:services?|svc)$/, "service"],
+  [/^(?:volumes?|pvc?s?)$/, "volume"],
+  [/^secrets?$/, "secret"],
+  [/^(?:ingress(?:es)?|ing|routes?)$/, "routes"],
+  [/^(?:namespaces?|ns)$/, "tenant"],
+];
+
+/**
+ * `word` is the one that `path` does not have, a command or a flag, and `next` the one after it. `wordsBelow` gives the commands of a group.
+ */
+export function habitHint(
+  path: readonly string[],
+  word: string,
+  next = "",
+  wordsBelow: (path: readonly string[]) => readonly string[] = () => [],
+): string | undefined {
+  const typed = [...path, word.split("=", 1)[0]].join(" ");
+  const inGroup = (group: readonly string[], verb: string): string | undefined => {
+    const own = [verb, ...(verbs.get(verb) ?? [])].find((each) => wordsBelow(group).includes(each));
+    return habits.get([...group, verb].join(" ")) ?? (own && meant(["aether", ...group, own].join(" ")));
+  };
+  if (path.length > 0) return habits.get(typed) ?? inGroup(path, word);
+  const kindOf = (name: string) => kinds.find(([pattern]) => pattern.test(name.split("/", 1)[0] ?? ""))?.[1];
+  const [object, subject] = [kindOf(next), kindOf(word)];
+  // `get nodes` and `delete secret`, or `job stop` and `nodes ls`.
+  const turned = object && inGroup([object], word === "get" ? "list" : word);
+  return habits.get(`${typed} ${next}`) ?? turned ?? (subject && inGroup([subject], next)) ?? habits.get(typed);
+}
