@@ -108,11 +108,15 @@ describe("aether cluster apply", () => {
       code: exit.notReady,
       stderr: expect.stringContaining("hint: add one: aether cluster scale --agents 1"),
     });
-    write("[members]\nagents = true\nentrances = true\n");
-    await operator.json("cluster", "apply", "--config", changed, "--yes");
+    const text = readFileSync(changed, "utf8");
+    operator.env["AETHER_SECRET_BACKUP_TOKEN"] = "a-token-of-nobody";
+    const apply = async (isOn: boolean) => {
+      writeFileSync(changed, `${text}[members]\nagents = ${isOn}\nentrances = ${isOn}\n`);
+      await operator.json("cluster", "apply", "--config", changed, "--yes");
+    };
+    await apply(true);
     expect((await ask<{ entrances: unknown[] }>("/v1/entrances")).entrances).toHaveLength(3);
-    write("[members]\nagents = false\nentrances = false\n");
-    await operator.json("cluster", "apply", "--config", changed, "--yes");
+    await apply(false);
     expect(operator.instances("agent-instances")).toEqual([]);
     await expect
       .poll(async () => (await ask<{ entrances: unknown[] }>("/v1/entrances")).entrances, { timeout: 30_000 })

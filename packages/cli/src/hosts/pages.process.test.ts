@@ -53,6 +53,19 @@ describe.skipIf(obstacle !== null)(
       await type("aether settings set motto kept");
     });
 
+    it("the members run an application, which cannot read their keys, and a moved one does so again", async () => {
+      await expect
+        .poll(async () => (await type("aether entrance list")).join("\n"), { timeout: 90_000, interval: 1_000 })
+        .toMatch(/n2 +serving .*192\.0\.2\.14/);
+      expect((await type("aether init && aether deploy")).at(-1)).toMatch(/^http:\/\/192\.0\.2\.\d+\/$/);
+      const visit = `/opt/aether/bin/node -e 'fetch("http://192.0.2.14/").then((answer) => answer.text()).then(console.log)'`;
+      expect(await lab.on("alpha", visit)).toContain("Hello from");
+      expect(await type("aether exec hello.0 -- sh -c 'id -un; ls /var/lib/aether 2>&1 || true'")).toEqual([
+        "nobody",
+        expect.stringContaining("Permission denied"),
+      ]);
+    });
+
     it("docs/bad-days/machine-lost.md replaces a dead machine and loses nothing", async () => {
       const page = read("docs/bad-days/machine-lost.md");
       const bindings = new Bindings(page);

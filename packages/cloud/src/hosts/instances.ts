@@ -21,7 +21,9 @@ import {
   listenScript,
   relabelScript,
   removeScript,
+  startMemberAgent,
   stateScript,
+  stopMemberAgent,
   stopWorkloads,
   unpackScript,
 } from "./scripts.ts";
@@ -154,7 +156,7 @@ export class HostInstances {
   /** Of the daemon and its workloads, not of the machine. */
   async service(id: string, verb: "start" | "stop"): Promise<void> {
     const record = await this.#recordOf(id);
-    const after = verb === "stop" ? `\n${stopWorkloads}` : "";
+    const after = verb === "stop" ? `\n${stopWorkloads}\n${stopMemberAgent}` : `\n${startMemberAgent}`;
     const script = `${asOwner(id)}systemctl reset-failed aetherd.service 2>/dev/null || true\nsystemctl ${verb} aetherd.service${after}`;
     await this.options.logins.run(this.hostNamed(record.host), `${verb} ${nodeOf(record)}`, script);
   }

@@ -40,10 +40,16 @@ export const writeFile = (path: string, mode: string, text: string): string =>
 export const stopWorkloads =
   "[ ! -d /var/lib/aether/tasks ] || /opt/aether/bin/node /opt/aether/aetherd.js agent --data-dir /var/lib/aether --stop-workloads";
 
-/** The unit goes last: a removal that was cut short finds it and goes on. */
-const removeMemberAgent = `if [ -e ${agentUnitFile} ]; then
+/** With its workloads. Both do nothing on a host whose member has no agent. */
+export const stopMemberAgent = `if [ -e ${agentUnitFile} ]; then
   systemctl stop aetherd-agent.service 2>/dev/null || ! systemctl is-active --quiet aetherd-agent.service
   [ ! -d ${agentFolder}/tasks ] || /opt/aether/bin/node /opt/aether/aetherd.js agent --data-dir ${agentFolder} --stop-workloads
+fi`;
+export const startMemberAgent = `[ ! -e ${agentUnitFile} ] || systemctl start aetherd-agent.service`;
+
+/** The unit goes last: a removal that was cut short finds it and goes on. */
+const removeMemberAgent = `${stopMemberAgent}
+if [ -e ${agentUnitFile} ]; then
   systemctl disable --quiet --no-reload aetherd-agent.service 2>/dev/null || true
   systemctl reset-failed aetherd-agent.service 2>/dev/null || true
   rm -rf ${agentFolder} ${agentUnitFile}.d ${agentUnitFile}
