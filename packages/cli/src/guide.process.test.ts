@@ -33,7 +33,9 @@ it.skipIf(!canRun)(
       (await typed("aether entrance list")).flatMap((line) => /^(n\d) +serving/.exec(line)?.[1] ?? []);
     const names = new Bindings(guide);
     for (const { text, exitCode, prints } of readPage(guide)) {
-      const printed = await typed(names.fill(text), exitCode);
+      const line = names.fill(text);
+      // It asks on a terminal.
+      const printed = await typed(line.includes("restore") ? `echo y | script -qec ${quoted(line)} /dev/null` : line, exitCode);
       expect(prints && names.firstMissing(prints, printed), `${text}\n${printed.join("\n")}`).toBeNull();
     }
 
