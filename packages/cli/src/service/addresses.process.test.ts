@@ -51,7 +51,7 @@ describe("a lasting address on a local cluster", { timeout: 300_000 }, () => {
     writeFileSync(
       join(operator.folder, "pair.toml"),
       `name = "pair"
-      deployment = { strategy = "rolling", healthy_for = "0s", hold = "0s", observe = "0s" }
+      deployment = { strategy = "rolling", healthy_for = "0s", hold = "0s", observe = "0s", batch = 50, evaluate_every = "200ms" }
       [[services]]
       name = "api"\n${small}
       instances = 2

@@ -58,8 +58,8 @@ export class Kernel {
   /** A firewall that is reloaded may flush all tables. The next calls then make everything again. */
   async verify(): Promise<void> {
     if (this.#rules === "") return;
-    const listed = await tool("nft", "list", "chain", "ip", tableOf(this.#folder.path), "input").catch(() => "");
-    if (!listed.includes("reject")) this.forget();
+    const listed = await tool("nft", "list", "chain", "ip", tableOf(this.#folder.path), "output").catch(() => "");
+    if (!listed.includes("dnat")) this.forget();
   }
 
   forget(): void {
@@ -95,33 +95,28 @@ async function unroute(hosts: readonly string[]): Promise<void> {
   for (const host of hosts) await route("delete", host).catch(tolerate(/No such process|not permitted|not installed/));
 }
 
-/** Only addresses and numbers get into the text. */
-export function rulesOf(table: string, hosts: readonly string[], forwards: readonly Forward[]): string {
+/** Only addresses and numbers get into the text. Chains of the type nat see only a connection's first packet. */
+function rulesOf(table: string, hosts: readonly string[], forwards: readonly Forward[]): string {
   const all = `{ ${hosts.join(", ")} }`;
   const ofContainers = forwards.filter(({ subnets }) => subnets.length > 0);
+  // Any other port would lead to a program that listens on all of the node's addresses. At port 1 nothing does, so the kernel refuses.
+  const lines = (rules: readonly string[]): string =>
+    [...rules, `ip daddr ${all} meta l4proto { tcp, udp } dnat to :1`].join("\n    ");
   return `add table ip ${table}
 flush table ip ${table}
 table ip ${table} {
   chain output {
     type nat hook output priority -100;
-    ${forwards.flatMap((forward) => translations(forward, "")).join("\n    ")}
+    ${lines(forwards.flatMap((forward) => translations(forward, "")))}
   }
   chain prerouting {
     type nat hook prerouting priority -100;
-    ${ofContainers.flatMap((forward) => translations(forward, `ip saddr { ${forward.subnets.join(", ")} } `)).join("\n    ")}
+    ${lines(ofContainers.flatMap((forward) => translations(forward, `ip saddr { ${forward.subnets.join(", ")} } `)))}
   }
   # A process dials from the lasting address itself, which no other node knows.
   chain postrouting {
     type nat hook postrouting priority 100;
     ip saddr ${all} oifname != "lo" ct status dnat masquerade
-  }
-  # Without this, a port without instances would lead to a program that listens on all of the node's addresses.
-  chain input {
-    type filter hook input priority 0;
-    ip daddr != ${all} accept
-    ct status dnat accept
-    tcp flags & (syn | ack) == syn reject with tcp reset
-    meta l4proto udp reject
   }
 }
 `;

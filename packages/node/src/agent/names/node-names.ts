@@ -21,7 +21,7 @@ interface NodeNamesOptions extends Omit<NodeResolverOptions, "zone"> {
   readonly supervisor: () => Pick<Supervisor, "recordOf" | "tasks">;
 }
 
-/** Services that use each other must start in the end. A cluster below level 6 never sends an address. */
+/** Services that use each other must start in the end. A cluster below level 6 never sends an address, and has no references. */
 const waitMsMax = { instance: 30_000, address: 2_000 };
 /** A lease is renewed when about 10 s are left. */
 const leaseLeftMsMin = 6_000;
@@ -85,7 +85,9 @@ export class NodeNames {
     if (awaited === undefined) return undefined;
     const since = this.#waitingSince.get(id) ?? this.#o.clock.now();
     this.#waitingSince.set(id, since);
-    return this.#o.clock.now() - since < waitMsMax[absent === undefined ? "address" : "instance"] ? awaited : undefined;
+    return this.#o.clock.now() - since < waitMsMax[absent === undefined && !template.references ? "address" : "instance"]
+      ? awaited
+      : undefined;
   }
 
   /** Before each start. */

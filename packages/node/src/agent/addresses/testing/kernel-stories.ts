@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, rmSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import type { HostPort } from "@aether/core/kernel/address";
@@ -12,6 +12,7 @@ import { Rig } from "./rig.ts";
 
 const [scratch = ""] = process.argv.slice(2);
 const sh = (script: string): string => execFileSync("sh", ["-ec", script], { encoding: "utf8" });
+const childOf = (pid = 0): number => Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8"));
 const folderOf = (name: string): string => mkdirSync(join(scratch, name), { recursive: true }) ?? join(scratch, name);
 
 /** Each answers a line with its port. */
@@ -28,6 +29,7 @@ const ask = ({ host, port }: HostPort): Promise<string> =>
   new Promise((resolve) => {
     const socket = connect({ host, port, timeout: 20_000 });
     socket.on("error", ({ code = "" }: NodeJS.ErrnoException) => resolve(code)).on("timeout", () => resolve("timeout"));
+    socket.on("close", () => resolve("closed"));
     socket.on("data", (bytes) => socket.destroy() && resolve(String(bytes))).write("\n");
   });
 async function answersOf(address: HostPort, count = 40): Promise<string[]> {
@@ -66,6 +68,17 @@ assert.equal(await ask({ ...(await rig.use("db", "shop")), port: 8_000 }), "ECON
 await rig.set("api", "http", [[10_000, far(9), far(1)]]);
 const api = await rig.use("api");
 assert.deepEqual([api.port, await kindsOf(api)], [8_000, "1"]);
+
+// A relay that is killed comes back without the agent.
+const guard = addressFolder(folderOf("a")).leaderOf("proxy")?.pid;
+const relay = childOf(guard);
+process.kill(relay, "SIGKILL");
+assert.ok(await waitUntil(async () => childOf(guard) !== relay && (await ask(api)) === "1", 30_000));
+
+// Another machine does not get in.
+const dial = `net.connect(8000, '${db.host}').on('connect', process.exit).on('error', ({ code }) => console.log(code))`;
+const fromOutside = `ip route add default via 192.0.2.1; '${process.execPath}' -e "${dial}"`;
+assert.equal(String(execFileSync("nsenter", ["-n", "-t", String(other.pid), "sh", "-ec", fromOutside])), "ECONNREFUSED\n");
 
 // A firewall's reload is undone.
 sh("nft flush ruleset");
