@@ -298,7 +298,7 @@ it.each([
   [{ repository: { location: "/backups" } }, "password is missing"],
   [{ repository: { ...repository, location: "s3:https://s3.example/bucket" } }, "access_key is missing"],
   [{ repository: { ...repository, location: "sftp:backup@vault:db" } }, "host_key is missing"],
-  [{ schedule: { cron: "soon", timeZone: "UTC" } }, "no cron expression"],
+  [{ schedule: { cron: "soon", timeZone: "UTC" } }, "has 1 field, and needs 5"],
   [{ volumes: ["logs"] }, "no such volume"],
   [{ repository: { ...repository, password: "hunter2" } }, "one reference"],
   [{ repository: { ...repository, location: "sftp:-oProxyCommand=x@host:db" } }, "sftp:USER@HOST:PATH"],
