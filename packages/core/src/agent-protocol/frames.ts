@@ -28,6 +28,8 @@ function struct<F extends Fields>(fields: F): Check<Checked<F>> {
 }
 
 const epoch = struct({ generation: count, index: count });
+/** See agent/horizon.ts. */
+const horizon = { index: count, lost: optional(struct({ node: text, index: count })) };
 const succession = { clusterId: text, generation: count, origins: texts, signature: text };
 
 const ofAgent = {
@@ -43,7 +45,7 @@ const ofMember = {
   joined: { name: text, clusterId: text, origin: text, generation: count, ca: text, certificate: text },
   view: { epoch, level: count, whole: flag, things: table, removed: texts, refused: table },
   broadcast: { whole: flag, things: table, removed: texts },
-  confirmed: { n: count, lease: flag, leaseMs: count, beatMs: count },
+  confirmed: { n: count, lease: flag, leaseMs: count, beatMs: count, horizon: optional(struct(horizon)) },
   recorded: { sequence: count, things: texts },
   certificate: { certificate: text, ca: optional(text), succession: optional(struct(succession)) },
   ask: { id: count, topic: text, body: anything, withinMs: count },
@@ -53,6 +55,7 @@ const ofMember = {
 export type AgentFrame = FrameIn<typeof ofAgent>;
 export type MemberFrame = FrameIn<typeof ofMember>;
 export type Frame<T extends (AgentFrame | MemberFrame)["t"]> = Extract<AgentFrame | MemberFrame, { readonly t: T }>;
+export type Horizon = Checked<typeof horizon>;
 export type Succession = Checked<typeof succession>;
 
 /** One end of a connection. Neither method throws, and after `close` nothing more arrives. */

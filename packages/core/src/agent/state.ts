@@ -74,6 +74,19 @@ function managedKeys({ left, managed, revoked, duty }: AgentRow, id: string): re
   return [revoked || duty === "shutting-down" ? "leaving" : "staying"];
 }
 
+/** From this level on an agent holds back the ports that its workloads have given up. */
+export const portHoldsLevel = 6;
+
+/**
+ * A lost node may serve by its last view, also after it was switched off and on. That ends only by an operator's word that it is gone.
+ * A drained one has said that it runs nothing.
+ */
+function routingKeys(row: AgentRow): readonly string[] {
+  if (standingOf(row) !== "active" || row.duty === "decommissioned") return [];
+  if (row.contact === "lost") return ["stale-routes"];
+  return row.report !== null && row.report.state.level < portHoldsLevel ? ["no-port-holds"] : [];
+}
+
 export const agents: Table<AgentRow, "standing" | "contact" | "silent" | "generation" | "managed" | "bay" | "has"> = {
   name: "agent",
   indexes: {
@@ -86,6 +99,7 @@ export const agents: Table<AgentRow, "standing" | "contact" | "silent" | "genera
     has: (row) => [
       ...(row.evacuating ? ["evacuation"] : []),
       ...(!row.vacated && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),
+      ...routingKeys(row),
     ],
   },
   due: dueOf,

@@ -1,6 +1,7 @@
 /** The noun `entrance`. */
 import * as Schema from "effect/Schema";
-import { agents, isGone } from "../agent/state.ts";
+import { arePortsHeld } from "../agent/horizon.ts";
+import { agents, isGone, portHoldsLevel } from "../agent/state.ts";
 import { isSameJson } from "../kernel/canonical-json.ts";
 import type { Controller } from "../kernel/controller.ts";
 import { decoded } from "../kernel/declared-backup.ts";
@@ -58,11 +59,13 @@ export const entrance = defineNoun({
   view: {
     to: "self",
     needs: ({ settings }) => levelOf(settings),
-    render: ({ settings: { loadBalancers: _leaders, ...settings }, closing, opened }): EntranceView => ({
+    render: ({ settings: { loadBalancers: _leaders, ...settings }, closing, opened }, level, world): EntranceView => ({
       ...settings,
       closing,
       opened,
+      ...(level >= portHoldsLevel && arePortsHeld(world) && { lasting: true }),
     }),
+    follows: agents.name,
     receipt: ReportEntrance.type,
   },
 });

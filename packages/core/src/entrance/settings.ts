@@ -87,4 +87,6 @@ export interface EntranceView extends EntranceSettings {
   readonly closing: boolean;
   /** Index of the entry that last opened it. */
   readonly opened: number;
+  /** Its proxy outlives the lease. Level 6. */
+  readonly lasting?: true;
 }

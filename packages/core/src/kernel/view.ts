@@ -26,6 +26,8 @@ export interface NounView<R = unknown> {
    * changes, so of other rows it may read only what stays the same for a session.
    */
   render(row: R, level: number, world: World): unknown;
+  /** A noun that `render` may read freely: all things are rendered again when one of its rows changes. Only for a noun with few things. */
+  readonly follows?: string;
   /** Type of the command `{id, stamp, state}` that records a receipt. The agent is its actor. */
   readonly receipt?: string;
 }

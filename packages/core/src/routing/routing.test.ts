@@ -1,7 +1,9 @@
 import { beforeEach, describe, expect, it } from "vitest";
+import { firstLost } from "../agent/horizon.ts";
 import { certificateController } from "../certificate/decide.ts";
 import { certificateGrant } from "../certificate/grant.ts";
 import { certificates, renewalAt, type CertificateRow } from "../certificate/state.ts";
+import { entrance as entranceNoun } from "../entrance/entrance.ts";
 import { defaultSettings } from "../entrance/settings.ts";
 import { entrances } from "../entrance/state.ts";
 import { sealedAt } from "../secret/state.ts";
@@ -100,6 +102,28 @@ describe("an old instance", () => {
 
   it("is not freed by a node that is no entrance, nor by a revision that never was", () => {
     expect([confirm("inner", 2), confirm("e2", 3), drained()]).toEqual(["forbidden", "stale", false]);
+  });
+});
+
+describe("stale routes", () => {
+  it("are served only once no agent is left that holds no ports back", () => {
+    const lasts = (level = 6) =>
+      "lasting" in Object(entranceNoun.view?.render(bench.world.get(entrances, "e1")?.row, level, bench.world));
+    for (const node of ["e1", "e2"]) hello(node, "boot", 6);
+    expect(lasts()).toBe(false);
+    hello("inner", "boot", 6);
+    expect([lasts(), lasts(5)]).toEqual([true, false]);
+  });
+
+  it("hold ports for any lost node, until it returns or an operator says that it is gone", () => {
+    for (const node of ["inner", "e1", "e2"]) for (const to of ["suspected", "lost"]) contact(node, to);
+    const seen = [firstLost(bench.world)?.node];
+    contact("inner", "reachable");
+    seen.push(firstLost(bench.world)?.node);
+    bench.try({ type: "ShutDownAgent", id: "e1", force: true, reason: "gone" });
+    seen.push(firstLost(bench.world)?.node);
+    bench.try({ type: "RevokeAgent", id: "e2", reason: "stolen" });
+    expect([...seen, firstLost(bench.world)]).toEqual(["inner", "e1", "e2", undefined]);
   });
 });
 

@@ -1,6 +1,8 @@
 /** The noun `routing`. It is in no backup: its instances are facts of one cluster, and whoever set it sets it again. */
+import { portHoldsLevel } from "../agent/state.ts";
 import { entrances } from "../entrance/state.ts";
 import { defineNoun } from "../kernel/noun.ts";
+import { instanceChecks } from "./checks.ts";
 import { ReportRouting } from "./commands.ts";
 import { routingRules } from "./decide.ts";
 import { routingEvents, RoutingSet } from "./events.ts";
@@ -18,7 +20,12 @@ export const routing = defineNoun({
   view: {
     to: { agentsIn: entrances.name },
     needs: (row) => (level6RouteKeys(row.routing).length > 0 ? 6 : RoutingSet.level),
-    render: (row): RoutingView => ({ ...row.routing, revision: row.revision, created: row.created }),
+    render: ({ routing: spec, revision, created }, level, world): RoutingView => ({
+      ...spec,
+      revision,
+      created,
+      ...(level >= portHoldsLevel && { checks: instanceChecks(world, spec) }),
+    }),
     receipt: ReportRouting.type,
   },
 });

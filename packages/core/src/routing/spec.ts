@@ -92,6 +92,17 @@ export interface RoutingView extends Routing {
   readonly revision: number;
   /** Tells it from a removed routing with the same name and revision, so that an entrance that was away reports again. */
   readonly created?: number;
+  /** By instance, where taking a connection is not the check. Level 6. */
+  readonly checks?: Readonly<Record<string, InstanceCheck>>;
+}
+
+/** How an entrance without a leader checks an instance. Without `path` it only connects. */
+export interface InstanceCheck {
+  readonly port: number;
+  readonly timeoutMs: number;
+  readonly path?: string;
+  readonly isTls?: boolean;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** No new request follows an earlier revision. `draining`: instances that it does not list, and that still have connections. */

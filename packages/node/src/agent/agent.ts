@@ -53,7 +53,10 @@ export class Agent {
       addresses: () => dialAddresses(this.#told.identity.addresses, this.#told.view),
       onFrame: (frame, clusterId) => this.#receive(frame, clusterId),
       fault: () => this.#fault(),
-      onConfirmed: (leaseUntil) => this.#confirmed(leaseUntil),
+      onConfirmed: (leaseUntil, horizon) => {
+        ports.onHorizon?.(horizon);
+        this.#confirmed(leaseUntil);
+      },
     });
   }
 

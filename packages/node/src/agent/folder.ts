@@ -10,6 +10,8 @@ export const systemFolder = "/var/lib/aether-agent";
 export const lockName = "agent.lock";
 export const addressesFile = "addresses.json";
 export const endpointsFile = "endpoints.json";
+export const heldPortsFile = "held-ports.json";
+export const certificatesFile = "certificates.json";
 
 const format = 1;
 const files = { identity: "agent.json", key: "agent.key", view: "view.json" };
@@ -56,14 +58,14 @@ export class AgentFolder {
   async keyForJoin(): Promise<{ readonly key: string; readonly isNew: boolean }> {
     const stored = await this.#key();
     const key = stored ?? makeKey();
-    for (const file of [files.view, endpointsFile, addressesFile]) await rm(join(this.path, file), { force: true });
+    for (const file of [files.view, endpointsFile, addressesFile, certificatesFile]) await rm(join(this.path, file), { force: true });
     await this.#disk.writeDurably(join(this.path, files.key), key);
     return { key, isNew: stored === null };
   }
 
   /** The identity goes last, so that a new one never meets the old key or view. */
   async clear(): Promise<void> {
-    for (const file of [files.view, endpointsFile, addressesFile, files.key, files.identity])
+    for (const file of [files.view, endpointsFile, addressesFile, certificatesFile, files.key, files.identity])
       await rm(join(this.path, file), { force: true });
   }
 

@@ -19,6 +19,8 @@ import { NodeNames } from "./names/node-names.ts";
 import type { AgentPorts, Orders, Work } from "./ports.ts";
 import type { Replicator } from "./replication/replicator.ts";
 import { checkHealth } from "./resources/health-check.ts";
+import type { PortClaims } from "./resources/addresses.ts";
+import { PortHolds } from "./resources/port-holds.ts";
 import { Resources } from "./resources/resources.ts";
 import { secretsIn } from "./resources/secrets.ts";
 import type { FetchSecrets } from "./resources/fetch-secrets.ts";
@@ -90,8 +92,8 @@ export class NodeWork implements Work {
     const stored = await store.load((id) => runtimes.launcher.remove(store.placeOf(id)));
     const work = new NodeWork(o, store, runtimes, stored);
     await work.#deadman.open(stored.leaseUntil);
-    for (const { id, ports } of work.#supervisor.tasks)
-      for (const port of Object.values(ports)) await work.#resources.ports.claim(id, port);
+    for (const { id, ports } of work.#supervisor.tasks) for (const port of Object.values(ports)) await work.ports.claim(id, port);
+    await work.ports.open();
     await work.names.open();
     void work.#repeat(everyMs.use, 1, () => work.names.check());
     const measure = (): Promise<void> => work.#meter.measure(work.#supervisor.tasks, work.#view);
@@ -116,6 +118,7 @@ export class NodeWork implements Work {
       store,
       runtimes,
       secrets,
+      holds: new PortHolds(o),
       dataDir: o.folder.path,
       view: () => this.#view,
       copied: async (id) => this.#replicator?.idle(id),
@@ -155,6 +158,10 @@ export class NodeWork implements Work {
       },
     };
     this.#supervisor = new Supervisor(ports, stored);
+  }
+
+  get ports(): PortClaims {
+    return this.#resources.ports;
   }
 
   obey(orders: Orders): void {
@@ -229,7 +236,7 @@ export class NodeWork implements Work {
       sleep(closeMs, undefined, { ref: false }),
     ]);
     await Promise.all([this.#deadman.close(), this.names.close()]);
-    for (const { id } of this.#supervisor.tasks) this.#resources.ports.release(id);
+    await this.ports.close();
   }
 
   #replicate({ view, settled }: Orders): void {

@@ -1,5 +1,5 @@
 /** What an agent keeps, and what it needs of its machine. The process and the simulator differ only in these. */
-import type { Frame, Link } from "@aether/core/agent-protocol/frames";
+import type { Frame, Horizon, Link } from "@aether/core/agent-protocol/frames";
 import type { Report } from "@aether/core/agent/events";
 import type { Epoch } from "@aether/core/kernel/view";
 
@@ -86,6 +86,8 @@ export interface AgentPorts {
   readonly topics: ReadonlyMap<string, (body: unknown, withinMs: number) => unknown>;
   /** Things that all agents get alike. They are no part of the view. */
   readonly onBroadcast?: (frame: Frame<"broadcast">) => void;
+  /** With each confirmed heartbeat. Members of earlier releases send none. */
+  readonly onHorizon?: (horizon: Horizon | undefined) => void;
   /** Without it the node runs nothing. */
   readonly work?: Work;
   readonly log: Record<"info" | "warn", (event: string, fields: Record<string, string | number>) => void>;

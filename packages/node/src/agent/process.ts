@@ -139,6 +139,7 @@ export class AgentProcess {
         [bidTopic, (body, withinMs) => work.bid(body as Announcement, withinMs)],
       ]),
       onBroadcast: (frame) => work.names.take(frame),
+      onHorizon: (horizon) => work.ports.confirm(horizon),
       onEnd: ended.resolve,
     };
     const agent: Agent = new Agent(ports, identity, view);

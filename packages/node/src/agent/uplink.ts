@@ -1,5 +1,12 @@
 /** Keeps one session alive: dials, greets, sends heartbeats, and goes to another member when they are not confirmed. */
-import { parseMemberFrame, type AgentFrame, type Frame, type Link, type MemberFrame } from "@aether/core/agent-protocol/frames";
+import {
+  parseMemberFrame,
+  type AgentFrame,
+  type Frame,
+  type Horizon,
+  type Link,
+  type MemberFrame,
+} from "@aether/core/agent-protocol/frames";
 import { confirmMs } from "@aether/core/agent-protocol/times";
 import type { AgentIdentity, AgentPorts } from "./ports.ts";
 
@@ -11,7 +18,7 @@ export interface UplinkOwner {
   /** Why the agent cannot follow its view, if so. */
   fault(): string | undefined;
   /** `leaseUntil` is of the last lease that it got, or 0. */
-  onConfirmed(leaseUntil: number): void;
+  onConfirmed(leaseUntil: number, horizon?: Horizon): void;
 }
 
 /** Up to three times as long after rounds of failures: on a slow line, or at busy members, no attempt would finish otherwise. */
@@ -134,7 +141,7 @@ export class Uplink {
     this.send({ t: "beat", n, telemetry: n % 2 === 1 ? this.#p.telemetry() : undefined, fault: this.#owner.fault() });
   }
 
-  #confirmed({ lease, leaseMs, beatMs }: Frame<"confirmed">): void {
+  #confirmed({ lease, leaseMs, beatMs, horizon }: Frame<"confirmed">): void {
     const { n, sentAt } = this.#beat;
     this.#tried.clear();
     this.#rounds = 0;
@@ -142,7 +149,7 @@ export class Uplink {
     const nextAt = sentAt + (n === 1 ? this.#p.random() : 1) * beatMs;
     this.#after(Math.max(0, nextAt - this.#p.clock.now()), () => this.#sendBeat());
     if (lease) this.#leaseUntil = sentAt + leaseMs;
-    this.#owner.onConfirmed(this.#leaseUntil);
+    this.#owner.onConfirmed(this.#leaseUntil, horizon);
   }
 
   #expect(ms: number, lack: string): void {

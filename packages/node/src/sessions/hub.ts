@@ -1,6 +1,14 @@
 /** A member's agents: it serves them from its own applied world. The rules are in docs/internals/agents.md. */
-import { parseAgentFrame, smallFrameBytesMax, type AgentFrame, type Frame, type Link } from "@aether/core/agent-protocol/frames";
+import {
+  parseAgentFrame,
+  smallFrameBytesMax,
+  type AgentFrame,
+  type Frame,
+  type Horizon,
+  type Link,
+} from "@aether/core/agent-protocol/frames";
 import { beatMs, leaseMs, lostMs, relayMs } from "@aether/core/agent-protocol/times";
+import { firstLost } from "@aether/core/agent/horizon";
 import { agents } from "@aether/core/agent/state";
 import { theCluster } from "@aether/core/cluster/state";
 import { currentGeneration, generationId, generations } from "@aether/core/generation/state";
@@ -58,6 +66,9 @@ export class Hub {
   #level = 0;
   /** Of the views in open sessions. */
   #epoch: Epoch = { generation: 0, index: 0 };
+
+  /** As of an index: thousands of confirmations share it. */
+  #horizon: Horizon | undefined;
 
   /** Starts at once. */
   constructor(p: SessionPorts) {
@@ -188,7 +199,9 @@ export class Hub {
 
   #confirm(session: Session, n: number, granted: boolean): void {
     const now = this.#p.clock.now();
-    send(session.link, { t: "confirmed", n, lease: granted && session.holdsName, leaseMs, beatMs });
+    const { applied, world } = this.#p.store;
+    if (this.#horizon?.index !== applied) this.#horizon = { index: applied, lost: firstLost(world) };
+    send(session.link, { t: "confirmed", n, lease: granted && session.holdsName, leaseMs, beatMs, horizon: this.#horizon });
     if (now >= session.renewAt) void this.#renew(session, now);
     this.#p.onConfirmed?.(session, () => this.#renew(session, now));
   }

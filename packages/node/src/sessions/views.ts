@@ -73,15 +73,15 @@ export class Views {
     for (const thing of session.sent.keys()) this.#record(session, thing, undefined);
   }
 
-  /** An agent that gets or loses its row in a noun gets or loses all things that go to the agents in that noun. */
+  /** An agent that gets or loses its row in a noun gets or loses all things that go to the agents in that noun. See also `follows`. */
   #withDependants(changed: Iterable<string>): readonly string[] {
-    const things = [...changed];
+    const [things, dependants] = [[...changed], new Array<string>()];
     for (const noun of this.#nouns.values()) {
-      const { to } = noun.view;
-      if (typeof to === "object" && "agentsIn" in to && things.some((thing) => thing.startsWith(`${to.agentsIn}/`)))
-        for (const { id } of this.#world.all(noun)) things.push(`${noun.name}/${id}`);
+      const { to, follows = typeof to === "object" && "agentsIn" in to ? to.agentsIn : undefined } = noun.view;
+      if (follows !== undefined && things.some((thing) => thing.startsWith(`${follows}/`)))
+        for (const { id } of this.#world.all(noun)) dependants.push(`${noun.name}/${id}`);
     }
-    return things;
+    return [...things, ...dependants];
   }
 
   #thingsOf(noun: Viewed, name: string): Iterable<Stored> {

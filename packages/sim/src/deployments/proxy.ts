@@ -2,7 +2,7 @@
 import type { Routing } from "@aether/core/routing/spec";
 import { noTraffic, type SideReading } from "@aether/core/routing/traffic";
 import { workloads } from "@aether/core/workload/state";
-import type { Draining, ProxyProcess, ProxyTable } from "@aether/node/agent/entrance/ports";
+import { forever, type Draining, type ProxyProcess, type ProxyTable } from "@aether/node/agent/entrance/ports";
 import type { Box, WorkHost } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";
 import type { Stream } from "../world/stream.ts";
@@ -29,6 +29,10 @@ export class Proxy {
 
   get serves(): boolean {
     return this.#run?.boot === this.box.boot && this.box.now() < this.#run.until;
+  }
+
+  get lasts(): boolean {
+    return this.#run?.until === forever;
   }
 
   /** Empty while it does not serve. */

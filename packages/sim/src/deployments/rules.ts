@@ -2,6 +2,7 @@
 import { agents } from "@aether/core/agent/state";
 import type { DeploymentEvent } from "@aether/core/deployment/events";
 import { deployments } from "@aether/core/deployment/state";
+import { liveEntrances } from "@aether/core/entrance/state";
 import type { PlacementEvent } from "@aether/core/placement/events";
 import { placements } from "@aether/core/placement/state";
 import type { RoutingEvent } from "@aether/core/routing/events";
@@ -16,8 +17,8 @@ export type ReleaseEvent = DeploymentEvent | PlacementEvent | RoutingEvent;
 export class DeploymentRules {
   readonly #scene: Scene;
   readonly #proxies: readonly Proxy[];
-  /** Instances that were ordered to stop while their nodes were there. */
-  readonly #stopped = new Set<string>();
+  /** Instances that were ordered to stop while their nodes were there, with the proxies that the cluster had to wait for. */
+  readonly #stopped = new Map<string, readonly Proxy[]>();
 
   constructor(scene: Scene, proxies: readonly Proxy[]) {
     [this.#scene, this.#proxies] = [scene, proxies];
@@ -30,8 +31,9 @@ export class DeploymentRules {
         this.#routed(event.routing.sides.flatMap(({ instances }) => instances.map(({ id }) => id)));
       if (event.type === "DeploymentAdvanced") this.#advanced(event);
     }
-    for (const { box, inUse } of this.#proxies) {
-      const stopped = inUse.find((id) => this.#stopped.has(id));
+    for (const proxy of this.#proxies) {
+      const { box, inUse } = proxy;
+      const stopped = inUse.find((id) => this.#stopped.get(id)?.includes(proxy));
       hold(stopped === undefined, "no proxy uses an instance that was ordered to stop", () => `${box.label} uses ${stopped}`);
     }
   }
@@ -47,7 +49,15 @@ export class DeploymentRules {
       agent.left ||
       agent.revoked ||
       hasProof(rows, node, incarnation);
-    if (reason === "unwanted" || (reason === "replaced" && !isAway)) this.#stopped.add(id);
+    if (reason === "unwanted" || (reason === "replaced" && !isAway)) this.#stopped.set(id, this.#awaited());
+  }
+
+  /** One that outlives its lease serves stale routes once its node is lost, or another boot has the name. */
+  #awaited(): readonly Proxy[] {
+    const { rows } = this.#scene;
+    const live = liveEntrances(rows);
+    const hasName = ({ name, boot }: Proxy["box"]): boolean => rows.get(agents, name)?.row.report?.stamp.boot === boot;
+    return this.#proxies.filter(({ box, lasts }) => !lasts || (live.includes(box.name) && hasName(box)));
   }
 
   #routed(instances: readonly string[]): void {
@@ -72,7 +82,7 @@ export class DeploymentRules {
     }
     if (trigger !== "routing-confirmed") return;
     const stored = JSON.stringify(rows.get(routings, service)?.row.routing.sides);
-    for (const { box, serves, routings: own } of this.#proxies)
+    for (const { box, serves, routings: own } of this.#awaited())
       hold(
         !serves || JSON.stringify(own[service]?.sides) === stored,
         "a confirmed split is in every proxy",

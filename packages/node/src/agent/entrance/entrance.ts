@@ -8,7 +8,8 @@ import type { SideReading } from "@aether/core/routing/traffic";
 import type { Orders, View, Work } from "../ports.ts";
 import { reasonOf } from "../work/record.ts";
 import { CertificateCache } from "./certificate-cache.ts";
-import type { Draining, EntrancePorts, ProxyTable } from "./ports.ts";
+import { InstanceChecks } from "./instance-checks.ts";
+import { forever, type Draining, type EntrancePorts, type ProxyTable } from "./ports.ts";
 import { thingsOf } from "./things.ts";
 
 /** Between two looks at the proxy: just after an instance has begun to drain, and otherwise. */
@@ -20,6 +21,7 @@ const stopGraceMs = 5_000;
 export class Entrance implements Work {
   readonly #p: EntrancePorts;
   readonly #certificates: CertificateCache;
+  readonly #checks: InstanceChecks;
   #orders: Orders | null = null;
   /** What the running proxy has, and when to give it again because a part has failed. */
   #applied: { readonly table: ProxyTable; readonly faults: readonly string[]; readonly againAt: number } | null = null;
@@ -37,6 +39,7 @@ export class Entrance implements Work {
   constructor(p: EntrancePorts) {
     this.#p = p;
     this.#certificates = new CertificateCache(p, () => this.#wake());
+    this.#checks = new InstanceChecks(p);
   }
 
   obey(orders: Orders): void {
@@ -64,6 +67,7 @@ export class Entrance implements Work {
     this.#isClosed = true;
     this.#cancelLook();
     await this.#pass;
+    await this.#certificates.close();
   }
 
   #wake(): void {
@@ -90,10 +94,11 @@ export class Entrance implements Work {
     const { proxy, node } = this.#p;
     const own = orders.view.things[`entrance/${node}`] as EntranceView | undefined;
     let draining: readonly Draining[] | null = [];
+    await this.#certificates.loaded;
     try {
       if (own?.closing === false && orders.carries) draining = await this.#serve(orders, own);
       // A view that is not settled may be one that was lost.
-      else if (orders.settled) await proxy.stop(stopGraceMs);
+      else if (orders.settled) await Promise.all([proxy.stop(stopGraceMs), this.#certificates.forget()]);
     } catch (error) {
       this.#fail(reasonOf(error));
       await proxy.stop(0);
@@ -107,18 +112,19 @@ export class Entrance implements Work {
   /** Null: the proxy may not have this view's routings. */
   async #serve(orders: Orders, own: EntranceView): Promise<readonly Draining[] | null> {
     const { proxy, clock, log } = this.#p;
-    const table = this.#tableOf(orders.view, own);
-    const until = orders.leaseUntil + killAfterMs;
+    const table = this.#tableOf(orders, own);
+    const mayStartUntil = own.lasting ? forever : orders.leaseUntil;
+    const until = own.lasting ? forever : orders.leaseUntil + killAfterMs;
     if (proxy.running() === null) {
-      if (this.#applied !== null && orders.leaseUntil > clock.now()) log.warn("proxy-ended", { next: "it is started again" });
+      if (this.#applied !== null && mayStartUntil > clock.now()) log.warn("proxy-ended", { next: "it is started again" });
       this.#applied = null;
       // A proxy that its guard ends in the middle of a call has not failed.
-      if (orders.leaseUntil <= clock.now()) this.#failure = null;
-      if (orders.leaseUntil <= clock.now() || clock.now() < (this.#failure?.retryAt ?? 0)) return [];
+      if (mayStartUntil <= clock.now()) this.#failure = null;
+      if (mayStartUntil <= clock.now() || clock.now() < (this.#failure?.retryAt ?? 0)) return [];
       await proxy.start(table, until);
       log.info("proxy-started", { proxy: proxy.running() ?? "", port: own.httpPort });
     } else if (!orders.settled) {
-      if (orders.leaseUntil > 0) proxy.renew(until);
+      if (mayStartUntil > 0) proxy.renew(until);
       return null;
     }
     if (this.#applied === null || clock.now() >= this.#applied.againAt || !isDeepStrictEqual(this.#applied.table, table)) {
@@ -126,7 +132,8 @@ export class Entrance implements Work {
       this.#applied = { table, faults, againAt: faults.length > 0 ? clock.now() + retryMs.max : Infinity };
     }
     // Only now: a lease must not prolong a table that is older than the view that came with it.
-    if (orders.leaseUntil > 0) proxy.renew(until);
+    if (mayStartUntil > 0) proxy.renew(until);
+    if (orders.leaseUntil > 0) proxy.markFresh?.(orders.leaseUntil);
     const draining = await this.#twice(() => this.#drain(table.routings));
     this.#failure = null;
     return draining;
@@ -137,8 +144,13 @@ export class Entrance implements Work {
     return attempt().catch((error: Error) => (this.#p.proxy.running() === null ? Promise.reject(error) : attempt()));
   }
 
-  #tableOf(view: View, { closing: _closing, opened: _opened, ...settings }: EntranceView): ProxyTable {
-    return { settings, routings: thingsOf<RoutingView>(view, "routing"), ...this.#certificates.of(view) };
+  #tableOf({ view, leaseUntil }: Orders, { closing: _closing, opened: _opened, lasting, ...settings }: EntranceView): ProxyTable {
+    const isStale = lasting === true && leaseUntil <= this.#p.clock.now();
+    return {
+      settings,
+      routings: this.#checks.filter(thingsOf<RoutingView>(view, "routing"), isStale),
+      ...this.#certificates.of(view),
+    };
   }
 
   async #drain(routings: ProxyTable["routings"]): Promise<readonly Draining[]> {

@@ -1,10 +1,10 @@
-/** A proxy on a real machine: HAProxy or the built-in one, under a guard that ends it when its lease is over. */
+/** A proxy on a real machine: HAProxy or the built-in one, under a guard that ends it at the time that it was last given. */
 import type { EntranceSettings, ProxyKind } from "@aether/core/entrance/settings";
 import { BuiltinProxy } from "./builtin/client.ts";
 import { answerMs } from "./control-socket.ts";
 import { obstacleAt } from "./free-port.ts";
 import { Haproxy, haproxyObstacle } from "./haproxy/haproxy.ts";
-import type { Cut, Proxy, ProxyProcess, ProxyTable } from "./ports.ts";
+import { forever, type Cut, type Proxy, type ProxyProcess, type ProxyTable } from "./ports.ts";
 import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
 import { VirtualAddressKeeper } from "./virtual-address.ts";
 
@@ -26,14 +26,19 @@ interface Started {
   readonly until: number;
 }
 
-/** `lease` has hundredths of a second since the boot, as /proc/uptime without its point. Whatever ends the guard's loop ends the group. */
+/**
+ * `lease` has hundredths of a second since the boot, as /proc/uptime without its point. Whatever ends the guard's loop ends the group.
+ * The first argument is the agent's data folder: once that is deleted, no agent would ever end the proxy.
+ */
 const guardScript = `trap '' HUP
+owner=$1
+shift
 leased() { read -r now _ </proc/uptime && read -r until <lease && [ "\${now%.*}\${now#*.}" -lt "$until" ]; }
 leased || { echo "its lease has ended" >&2; exit; }
 { "$@"; kill -s KILL 0; } &
 trap 'kill -s KILL 0' EXIT TERM INT
 echo -1000 2>/dev/null >/proc/self/oom_score_adj
-while leased; do command eval "sleep 0.5"; done
+while leased && [ -d "$owner" ]; do command eval "sleep 0.5"; done
 `;
 
 /** A running proxy takes all other settings. */
@@ -73,7 +78,7 @@ export class GuardedProxy implements ProxyProcess {
     folder.write("started.json", JSON.stringify({ kind, settings }));
     this.#started = { kind, settings, until: 0, program };
     this.renew(until);
-    folder.spawn("proxy", guardScript, command);
+    folder.spawn("proxy", guardScript, [folder.dataDir, ...command]);
     const answers = () =>
       program.ping().then(
         () => true,
@@ -85,10 +90,14 @@ export class GuardedProxy implements ProxyProcess {
   }
 
   renew(until: number): void {
-    if (this.#started === null || until <= this.#started.until) return;
+    if (this.#started === null || until === this.#started.until) return;
+    // Only `forever` can be taken back.
+    if (until < this.#started.until && this.#started.until !== forever) return;
     this.#folder.write("lease", `${Math.floor(until / 10)}\n`);
     this.#started = { ...this.#started, until };
   }
+
+  markFresh = (until: number): void => this.#keeper.markFresh(until);
 
   async stop(graceMs: number): Promise<void> {
     if (graceMs > 0 && this.running() !== null) {

@@ -1,6 +1,6 @@
 /** What an entrance needs of its machine. HAProxy, the built-in proxy and the simulator's fake differ only in these. */
 import type { EntranceSettings, ProxyKind } from "@aether/core/entrance/settings";
-import type { Routing } from "@aether/core/routing/spec";
+import type { InstanceCheck, Routing } from "@aether/core/routing/spec";
 import type { SideReading } from "@aether/core/routing/traffic";
 import type { AgentPorts } from "../ports.ts";
 
@@ -36,6 +36,9 @@ export interface Proxy {
   traffic(routings: readonly string[]): Promise<readonly SideReading[]>;
 }
 
+/** A time of the agent's clock that never comes. */
+export const forever = 1e15;
+
 /** The process of a proxy. It outlives the agent, and ends by itself at the time that it was last given. */
 export interface ProxyProcess extends Proxy {
   /** Null: none runs. */
@@ -43,6 +46,8 @@ export interface ProxyProcess extends Proxy {
   /** With this table. `until`: a time of the agent's clock. */
   start(table: ProxyTable, until: number): Promise<void>;
   renew(until: number): void;
+  /** Its routes count as fresh until this time. That decides who holds a virtual address. */
+  markFresh?(until: number): void;
   /** It takes nothing new, and has ended when this resolves. */
   stop(graceMs: number): Promise<void>;
 }
@@ -53,6 +58,13 @@ export interface EntrancePorts extends Pick<AgentPorts, "clock" | "log"> {
   /** The IP address at which others reach this node. */
   readonly address: () => Promise<string>;
   readonly readSecret: (path: string) => Promise<string>;
+  /** Keeps the certificates through a boot. */
+  readonly certificateCopy?: {
+    load(): Promise<ReadonlyMap<string, string>>;
+    save(copy: ReadonlyMap<string, string>): Promise<void>;
+  };
+  /** Rejects with the reason. */
+  readonly checkInstance?: (host: string, check: InstanceCheck) => Promise<void>;
   /** `observe` would give something new. */
   readonly onChange: () => void;
 }

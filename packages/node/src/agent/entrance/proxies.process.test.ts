@@ -391,6 +391,30 @@ function failures(s: Stage): void {
     await expect.poll(() => s.who("/").catch(() => "")).toBe("a");
   });
 
+  it("outlives its lease where ports are held, and then takes out the instances that fail their check", async () => {
+    const [{ rig }, a, b] = [s, await s.start("a"), await s.start("b")];
+    const own = { ...rig.settings, closing: false, opened: 1 };
+    const check = (path: string) => ({
+      ...routingOf([sideOf("r1", 10_000, a, b)]),
+      checks: { a: { port: a.port, timeoutMs: 10_000, path: "/up" }, b: { port: b.port, timeoutMs: 10_000, path } },
+    });
+    const answers = async () => [...new Set([await s.who("/"), await s.who("/"), await s.who("/")])].toSorted();
+    rig.put("entrance/edge", { ...own, lasting: true });
+    await rig.route("shop", check("/fail"));
+    expect([await answers(), b.seen.includes("GET /fail")]).toEqual([["a", "b"], false]);
+    await rig.entrance.close();
+    await rig.folder.clear();
+    await rig.restartAgent();
+    await expect.poll(() => rig.warnings.join()).toContain("instance-fails");
+    await expect.poll(answers).toEqual(["a"]);
+    rig.obey();
+    await expect.poll(answers).toEqual(["a", "b"]);
+    rig.put("entrance/edge", own);
+    await expect
+      .poll(() => 10 * Number(rig.folder.read("lease")) - rig.clock.now())
+      .toBeLessThanOrEqual(rig.leaseMs + killAfterMs);
+  });
+
   it("finishes its requests when it is closed", async () => {
     const a = await s.start("a");
     await s.rig.route("shop", routingOf([sideOf("r1", 10_000, a)]));

@@ -18,11 +18,11 @@ const opening = `[ -z "$1" ] || echo 0 >"$1/cgroup.procs"\nshift\nread -r _ || e
 
 export class ProxyFolder {
   readonly path: string;
-  readonly #dataDir: string;
+  readonly dataDir: string;
   readonly #place: { readonly folder: string };
 
   constructor(dataDir: string, name = "entrance") {
-    this.#dataDir = dataDir;
+    this.dataDir = dataDir;
     this.#place = { folder: join(dataDir, name) };
     this.path = runPath(this.#place);
   }
@@ -49,7 +49,7 @@ export class ProxyFolder {
 
   /** Runs a script of `sh` in a session of its own. Nothing of the group may run yet. */
   spawn(group: GroupName, script: string, args: readonly string[]): void {
-    const { cgroups, shimCgroup } = confine(this.#dataDir, "entrance.guard", null);
+    const { cgroups, shimCgroup } = confine(this.dataDir, "entrance.guard", null);
     cgroups.forEach(removeCgroup);
     this.write(`aether-${group}`, opening + script);
     this.remove(`${group}.log`);

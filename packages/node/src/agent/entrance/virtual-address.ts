@@ -2,7 +2,7 @@
 import { BlockList } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { VirtualAddress } from "@aether/core/entrance/settings";
-import { livesFunction } from "../runtime/processes.ts";
+import { livesFunction, sendSignal } from "../runtime/processes.ts";
 import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
 
 const [startMs, restartMs] = [1_000, 4_000];
@@ -21,14 +21,34 @@ wait
 kill -s KILL 0
 `;
 
-/** All have one priority and none preempts, so the address moves only when its holder fails: after three missed advertisements. */
-export const keepalivedConfiguration = ({ address, routerId }: VirtualAddress, device: string): string => `global_defs {
+/** It fails when the routes are stale. It reads the clock itself, so it also tells of an agent that is dead. */
+const freshScript = `read -r now _ </proc/uptime && read -r until <"$0.until" && [ "\${now%.*}\${now#*.}" -lt "$until" ]\n`;
+
+/**
+ * Equals do not preempt, so the address moves when its holder fails, after three missed advertisements. It also moves from stale routes
+ * to fresh ones. The delay is longer than leases differ: when all entrances lose the leader, it stays where it is.
+ */
+export const keepalivedConfiguration = (
+  { address, routerId }: VirtualAddress,
+  device: string,
+  freshFile = "fresh",
+): string => `global_defs {
   vrrp_version 3
   max_auto_priority -1
+  script_user root
+}
+vrrp_script fresh {
+  script "/bin/sh ${freshFile}"
+  interval 1
+  timeout 5
+  weight -50
 }
 vrrp_instance aether {
   state BACKUP
-  nopreempt
+  preempt_delay 8
+  track_script {
+    fresh
+  }
   interface ${device}
   virtual_router_id ${routerId}
   advert_int 0.4
@@ -46,12 +66,19 @@ export class VirtualAddressKeeper {
     this.#folder = folder;
   }
 
+  /** `until`: a time of the agent's clock. */
+  markFresh(until: number): void {
+    const text = `${Math.floor(until / 10)}\n`;
+    if (this.#folder.read("fresh.until").trim() !== text.trim()) this.#folder.write("fresh.until", text);
+  }
+
   /** Resolves with what does not work. */
   async keep(virtual: VirtualAddress | undefined): Promise<readonly string[]> {
     const folder = this.#folder;
     const wanted = virtual === undefined ? "" : JSON.stringify(virtual);
     const isSame = folder.read("virtual.json") === wanted;
-    if (isSame && (virtual === undefined || folder.runs("keepalived"))) return [];
+    if (isSame && virtual === undefined) return [];
+    if (isSame && virtual !== undefined && folder.runs("keepalived")) return this.#upgrade(virtual);
     const proxy = folder.leaderOf("proxy");
     if (isSame && proxy?.pid === this.#spawned.beside && performance.now() < this.#spawned.at + restartMs) return this.#faults();
     await folder.releaseAddress();
@@ -61,12 +88,27 @@ export class VirtualAddressKeeper {
     const device = virtual.interface ?? deviceOf(virtual.address);
     if (device === undefined) return [`no network of the node holds ${virtual.address}; name one with --interface`];
     for (const stale of ["vrrp", "vrrp-parent"]) folder.remove(stale);
-    folder.write("keepalived.conf", keepalivedConfiguration(virtual, device));
+    this.#configure(virtual, device);
     folder.write("virtual.json", wanted);
     folder.spawn("keepalived", guardScript, [String(proxy.pid), String(proxy.start), virtual.address, device]);
     this.#spawned = { at: performance.now(), beside: proxy.pid };
     await waitUntil(() => folder.read("vrrp") !== "" || !folder.runs("keepalived"), startMs);
     return this.#faults();
+  }
+
+  #configure(virtual: VirtualAddress, device: string): void {
+    this.#folder.write("keepalived.conf", keepalivedConfiguration(virtual, device, this.#folder.pathOf("fresh")));
+    this.#folder.write("fresh", freshScript);
+  }
+
+  /** A keepalived that 0.5.0 has started knows no stale routes. It keeps the address while it reloads. */
+  #upgrade(virtual: VirtualAddress): readonly string[] {
+    if (this.#folder.read("fresh") !== "") return [];
+    const [device, pid] = [virtual.interface ?? deviceOf(virtual.address), Number(this.#folder.read("vrrp-parent"))];
+    if (device === undefined || !(pid > 1)) return [];
+    this.#configure(virtual, device);
+    sendSignal(pid, "SIGHUP");
+    return [];
   }
 
   #faults(): readonly string[] {

@@ -1,12 +1,16 @@
 /** Adds the entrance to a node's work. Its code is loaded when the node first is one. */
 import { decodeText } from "@aether/core/text/decode-text";
+import { certificatesFile } from "../folder.ts";
 import type { NodeWorkOptions } from "../node-work.ts";
 import { reasonOf } from "../work/record.ts";
 import type { Orders, Work } from "../ports.ts";
+import { copyOnDisk } from "../resources/secret-copies.ts";
+import { checkInstance } from "./check-instance.ts";
 import type { Entrance } from "./entrance.ts";
 import { ProxyFolder } from "./proxy-folder.ts";
 
-type EntranceOptions = Pick<NodeWorkOptions, "node" | "folder" | "clock" | "log" | "address" | "fetchSecrets" | "onChange">;
+type EntranceOptions = Pick<NodeWorkOptions, "node" | "folder" | "clock" | "log" | "address" | "fetchSecrets" | "onChange"> &
+  Partial<Pick<NodeWorkOptions, "key">>;
 
 /** As `aetherd agent --proxy`, it runs the built-in proxy. */
 export const proxyFlag = "--proxy";
@@ -65,7 +69,15 @@ export class WithEntrance implements Work {
       const decoded = decodeText(Buffer.from(found.value, "base64"));
       return "text" in decoded ? decoded.text : "";
     };
-    this.#entrance = new Entrance({ ...this.#o, readSecret, proxy: new GuardedProxy(this.#folder, builtin) });
+    const { folder, key } = this.#o;
+    const copy = key === undefined ? {} : { certificateCopy: copyOnDisk(folder, key, certificatesFile) };
+    this.#entrance = new Entrance({
+      ...this.#o,
+      ...copy,
+      readSecret,
+      checkInstance,
+      proxy: new GuardedProxy(this.#folder, builtin),
+    });
     if (this.#orders !== undefined) this.#entrance.obey(this.#orders);
   }
 }

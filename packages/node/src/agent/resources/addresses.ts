@@ -5,10 +5,12 @@ import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Horizon } from "@aether/core/agent-protocol/frames";
 import { parseAddress } from "@aether/core/kernel/address";
 import { dynamicPorts, portKey } from "@aether/core/workload-spec/needs";
 import type { Template } from "@aether/core/workload-spec/spec";
 import type { Task } from "../runtime/runtime.ts";
+import type { PortHolds, PortUser } from "./port-holds.ts";
 
 const picksMax = 200;
 
@@ -42,20 +44,44 @@ export async function lackOfPort(port: number, protocol: string, tries = 3): Pro
   return `port ${portKey(port, protocol)} ${code === "EACCES" ? "needs an agent that runs as root" : "is in use"}`;
 }
 
+/** The claim on a port that is held. */
+const nobody = "";
+
 /** A workload binds its port late, and lets go of it between runs. An abstract Unix socket keeps all agents of this computer from it. */
 export class PortClaims {
-  readonly #claims = new Map<number, { readonly id: string; readonly server: Server }>();
+  readonly #claims = new Map<number, { id: string; readonly server: Server }>();
+  readonly #holds: PortHolds | undefined;
+  readonly #draw: () => number;
+
+  constructor(holds?: PortHolds, draw = () => randomInt(...dynamicPorts)) {
+    [this.#holds, this.#draw] = [holds, draw];
+  }
+
+  /** Call it when the tasks of an earlier agent have their claims. */
+  async open(): Promise<void> {
+    await this.#holds?.load();
+    for (const port of this.#holds?.ports ?? []) if (!this.#claims.has(port)) await this.claim(nobody, port);
+  }
+
+  async close(): Promise<void> {
+    for (const { server } of this.#claims.values()) server.close();
+    this.#claims.clear();
+    await this.#holds?.close();
+  }
 
   /** Keeps those of `before` that are still free. */
-  async assign(id: string, { ports }: Template, before: Task["ports"] = {}): Promise<Task["ports"]> {
+  async assign(id: string, { ports }: Template, before: Task["ports"] = {}, user?: PortUser): Promise<Task["ports"]> {
     const assigned: Record<string, number> = {};
     for (const { name, protocol, host } of ports) {
-      const lack = host === undefined ? null : await lackOfPort(host, protocol);
-      if (lack !== null) throw new Error(lack);
       const kept = Object.hasOwn(before, name) ? before[name] : undefined;
+      const held = host === undefined || host === kept ? null : user && this.#holds?.obstacle(user, host);
+      const lack = held ?? (host === undefined ? null : await lackOfPort(host, protocol));
+      if (lack !== null) throw new Error(lack);
       const isKept = kept !== undefined && this.#claims.get(kept)?.id === id && (await lackOfPort(kept, protocol)) === null;
-      assigned[name] = host ?? (isKept ? kept : await this.#pick(id, protocol));
+      const own = (user && this.#holds?.ownedBy(user, name)) ?? [];
+      assigned[name] = host ?? (isKept ? kept : await this.#pick(id, protocol, own));
     }
+    if (user) await this.hold(user, Object.fromEntries(Object.entries(before).filter(([name, port]) => assigned[name] !== port)));
     this.release(id, Object.values(assigned));
     return assigned;
   }
@@ -72,19 +98,39 @@ export class PortClaims {
     return isOurs;
   }
 
+  /** Call it before they are released. */
+  async hold(user: PortUser, ports: Task["ports"]): Promise<void> {
+    await this.#holds?.hold(user, ports);
+  }
+
+  confirm(horizon: Horizon | undefined): void {
+    if (this.#holds?.confirm(horizon) === true) this.release(nobody);
+  }
+
   release(id: string, except: readonly number[] = []): void {
     for (const [port, claim] of this.#claims) {
       if (claim.id !== id || except.includes(port)) continue;
+      claim.id = nobody;
+      if (this.#holds?.has(port) === true) continue;
       claim.server.close();
       this.#claims.delete(port);
     }
   }
 
-  async #pick(id: string, protocol: string): Promise<number> {
+  async #pick(id: string, protocol: string, own: readonly number[]): Promise<number> {
+    for (const port of own) {
+      const claim = this.#claims.get(port);
+      if (claim?.id !== nobody) continue;
+      claim.id = id;
+      if ((await lackOfPort(port, protocol, 1)) === null) return port;
+    }
     for (let picks = 0; picks < picksMax; picks++) {
-      const port = randomInt(...dynamicPorts);
+      const port = this.#draw();
+      if (this.#holds?.has(port) === true) continue;
       if ((await this.claim(id, port)) && (await lackOfPort(port, protocol, 1)) === null) return port;
     }
-    throw new Error(`the node has no free port between ${dynamicPorts.join(" and ")}`);
+    const held = this.#holds?.ports.length ?? 0;
+    const why = held === 0 ? "" : `; ${held} are held for earlier workloads: ${this.#holds?.advice}`;
+    throw new Error(`the node has no free port between ${dynamicPorts.join(" and ")}${why}`);
   }
 }

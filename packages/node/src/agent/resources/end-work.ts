@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { clearAddresses } from "../addresses/kernel.ts";
 import { DeadmanProcess } from "../deadman/deadman-process.ts";
 import { ProxyFolder } from "../entrance/proxy-folder.ts";
-import type { AgentFolder } from "../folder.ts";
+import { certificatesFile, type AgentFolder } from "../folder.ts";
 import { endService } from "../runtime/cgroups.ts";
 import { Runtimes } from "../runtime/list.ts";
 import { removeTree } from "../runtime/remove-tree.ts";
@@ -35,5 +35,6 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
   await new DeadmanProcess(folder.path).dismiss();
   endService(folder.path);
   await Promise.all(ends);
-  if (how !== "halt") for (const path of [store.path, join(folder.path, "artifacts")].filter(existsSync)) await removeTree(path);
+  const kept = [store.path, join(folder.path, "artifacts"), join(folder.path, certificatesFile)];
+  if (how !== "halt") for (const path of kept.filter(existsSync)) await removeTree(path);
 }

@@ -12,6 +12,7 @@ import type { Inputs, Task } from "../runtime/runtime.ts";
 import type { SecretOutage } from "../work/ports.ts";
 import { PortClaims } from "./addresses.ts";
 import { ownVariables } from "./environment.ts";
+import type { PortHolds } from "./port-holds.ts";
 import { rewriteFile } from "./rewrite-file.ts";
 import { fileWithSecrets, withSecrets, type SecretOf } from "./secrets.ts";
 import type { TaskSecrets } from "./task-secrets.ts";
@@ -24,18 +25,20 @@ interface Sources extends VolumeSources {
   readonly names: Pick<NodeNames, "attach" | "awaitedBy" | "drain" | "release">;
   readonly runtimes: Runtimes;
   readonly secrets: TaskSecrets;
+  readonly holds?: PortHolds;
   readonly fetchArtifact: (digest: string, signal: AbortSignal) => Promise<string>;
   readonly address: () => Promise<string>;
   readonly lackOf: (need: string) => Promise<string | null>;
 }
 
 export class Resources {
-  readonly ports = new PortClaims();
+  readonly ports: PortClaims;
   readonly #s: Sources;
   readonly #environments = new Map<string, Inputs["environment"]>();
 
   constructor(sources: Sources) {
     this.#s = sources;
+    this.ports = new PortClaims(sources.holds);
   }
 
   async acquire(id: string, assignment: Assignment, signal: AbortSignal): Promise<Task> {
@@ -48,7 +51,7 @@ export class Resources {
     const artifacts: Record<string, string> = {};
     for (const { digest } of artifactsOf(template)) artifacts[digest] = await this.#s.fetchArtifact(digest, signal);
     const volumes = await attachVolumes(this.#s, assignment);
-    const [host, ports] = [await this.#s.address(), await this.ports.assign(id, template)];
+    const [host, ports] = [await this.#s.address(), await this.ports.assign(id, template, {}, assignment)];
     return {
       ...assignment,
       ...this.#s.store.placeOf(id),
@@ -69,7 +72,7 @@ export class Resources {
     return {
       ...(await this.#s.names.attach(task)),
       host,
-      ports: await this.ports.assign(task.id, task.template, task.ports),
+      ports: await this.ports.assign(task.id, task.template, task.ports, task),
       volumes: await attachVolumes(this.#s, task),
     };
   }
@@ -121,7 +124,8 @@ export class Resources {
     return this.#environments.get(task.id) ?? this.#newEnvironment(task, (await this.#s.secrets.of(task)).read);
   }
 
-  async release(id: string): Promise<void> {
+  async release(id: string, task?: Task): Promise<void> {
+    if (task !== undefined) await this.ports.hold(task, task.ports);
     this.ports.release(id);
     this.#s.names.release(id);
     this.#environments.delete(id);

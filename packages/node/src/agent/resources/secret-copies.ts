@@ -25,25 +25,41 @@ export class SecretCopies {
   async load(task: Task): Promise<Copy> {
     const inMemory = () => (isOwnFolder(runPath(task)) ? textIn(join(runPath(task), "sealed")) : "");
     const stored = task.template.stay === true ? await this.#folder.read<string>(fileOf(task.id)) : inMemory();
-    if (stored === null || stored === "") return new Map();
-    const bytes = Buffer.from(stored, "base64");
-    const decipher = createDecipheriv(algorithm, this.#keyOf(task), bytes.subarray(0, nonceBytes), { authTagLength: tagBytes });
-    decipher.setAuthTag(bytes.subarray(-tagBytes));
-    const plain = Buffer.concat([decipher.update(bytes.subarray(nonceBytes, -tagBytes)), decipher.final()]);
-    return new Map(JSON.parse(plain.toString()) as [string, string][]);
+    return unseal(this.#agentKey, task.id, stored);
   }
 
   async save(task: Task, copy: Copy): Promise<void> {
-    const nonce = randomBytes(nonceBytes);
-    const cipher = createCipheriv(algorithm, this.#keyOf(task), nonce);
-    const sealed = Buffer.concat([nonce, cipher.update(JSON.stringify([...copy])), cipher.final(), cipher.getAuthTag()]);
-    if (task.template.stay === true) return this.#folder.save(fileOf(task.id), sealed.toString("base64"));
+    const sealed = seal(this.#agentKey, task.id, copy);
+    if (task.template.stay === true) return this.#folder.save(fileOf(task.id), sealed);
     const file = join(makeRunFolder(task), "sealed");
-    await writeFile(`${file}.new`, sealed.toString("base64"), { mode: 0o600 });
+    await writeFile(`${file}.new`, sealed, { mode: 0o600 });
     await rename(`${file}.new`, file);
   }
+}
 
-  #keyOf({ id }: Task): Buffer {
-    return Buffer.from(hkdfSync("sha256", this.#agentKey, "aether-sealed-secrets", id, 32));
-  }
+/** A copy in this file of the data folder. */
+export const copyOnDisk = (folder: AgentFolder, agentKey: string, file: string) => ({
+  load: async (): Promise<Copy> => unseal(agentKey, `/${file}`, await folder.read<string>(file)),
+  save: (copy: Copy): Promise<void> => folder.save(file, seal(agentKey, `/${file}`, copy)),
+});
+
+/** `owner`: a task's id, or a text that is none. */
+const keyOf = (agentKey: string, owner: string): Buffer =>
+  Buffer.from(hkdfSync("sha256", agentKey, "aether-sealed-secrets", owner, 32));
+
+function seal(agentKey: string, owner: string, copy: Copy): string {
+  const nonce = randomBytes(nonceBytes);
+  const cipher = createCipheriv(algorithm, keyOf(agentKey, owner), nonce);
+  return Buffer.concat([nonce, cipher.update(JSON.stringify([...copy])), cipher.final(), cipher.getAuthTag()]).toString("base64");
+}
+
+function unseal(agentKey: string, owner: string, sealed: string | null): Copy {
+  if (sealed === null || sealed === "") return new Map();
+  const bytes = Buffer.from(sealed, "base64");
+  const decipher = createDecipheriv(algorithm, keyOf(agentKey, owner), bytes.subarray(0, nonceBytes), {
+    authTagLength: tagBytes,
+  });
+  decipher.setAuthTag(bytes.subarray(-tagBytes));
+  const plain = Buffer.concat([decipher.update(bytes.subarray(nonceBytes, -tagBytes)), decipher.final()]);
+  return new Map(JSON.parse(plain.toString()) as [string, string][]);
 }

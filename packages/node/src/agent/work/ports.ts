@@ -66,8 +66,8 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     renew(task: Task): Promise<Task>;
     /** Reads secrets, and writes the template's files. */
     inputsOf(task: Task): Promise<Inputs>;
-    /** Frees all but record, log and volumes. */
-    release(id: string): Promise<void>;
+    /** Frees all but record, log and volumes. The ports of `task` are held back for a while. */
+    release(id: string, task?: Task): Promise<void>;
     deleteVolume(id: string, order: VolumeOrder): Promise<void>;
   };
   /** The simulator has none. */

@@ -330,7 +330,7 @@ export class TaskRunner {
     const { id, task } = this.#record;
     if (task !== null) {
       await (await this.#p.runtimeOf(task)).remove(task);
-      await this.#p.resources.release(id);
+      await this.#p.resources.release(id, task);
       await this.#save({ task: null });
       this.#node.onReleased();
     } else if (wanted === "deleted") {

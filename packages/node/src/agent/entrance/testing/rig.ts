@@ -5,6 +5,7 @@ import { join } from "node:path";
 import type { EntranceReport, EntranceSettings } from "@aether/core/entrance/settings";
 import type { Routing, RoutingReport } from "@aether/core/routing/spec";
 import { bootClock } from "../../boot-clock.ts";
+import { checkInstance } from "../check-instance.ts";
 import { Entrance } from "../entrance.ts";
 import { GuardedProxy } from "../guarded-proxy.ts";
 import { ProxyFolder, waitUntil } from "../proxy-folder.ts";
@@ -17,6 +18,7 @@ export class Rig {
   readonly warnings: string[] = [];
   readonly settings: EntranceSettings;
   readonly folder: ProxyFolder;
+  #copy: ReadonlyMap<string, string> = new Map();
   readonly #dataDir = mkdtempSync(join(tmpdir(), "entrance-"));
   #things: Record<string, unknown> = {};
   #revision = 0;
@@ -81,6 +83,8 @@ export class Rig {
       log: { info: () => undefined, warn: (event, fields) => this.warnings.push(`${event} ${JSON.stringify(fields)}`) },
       address: async () => "127.0.0.1",
       readSecret: async (path) => this.secrets.get(path) ?? Promise.reject(new Error(`there is no secret ${path}`)),
+      checkInstance,
+      certificateCopy: { load: async () => this.#copy, save: async (copy) => void (this.#copy = copy) },
       onChange: () => undefined,
     });
   }
