@@ -71,21 +71,21 @@ const nameOf = (path: string): string => (["", ".."].includes(basename(path)) ? 
 const placeOf = ({ placement, atRest }: Remote["instance"]) => ({ placement, ...(atRest && { atRest }) });
 const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();
 
-async function upload(source: string, { context, instance, path }: Remote, tally: Tally): Promise<void> {
+async function upload(source: string, { context, instance, path, stale }: Remote, tally: Tally): Promise<void> {
   if (!existsSync(source)) throw new Failure(exit.notFound, `there is no ${source} on this computer`, "check the path");
   const archive = pack(source, tally);
-  const stream = await openStream(context, instance, { t: "upload", ...placeOf(instance), path, name: nameOf(source) });
+  const stream = await openStream(context, instance, { t: "upload", ...placeOf(instance), path, name: nameOf(source), stale });
   await Promise.all([stream.end.transmit(channels.stdin, archive), succeeded(stream, instance)]);
 }
 
-async function download({ context, instance, path }: Remote, target: string, tally: Tally): Promise<void> {
+async function download({ context, instance, path, stale }: Remote, target: string, tally: Tally): Promise<void> {
   const to = isFolder(target) || target.endsWith("/") ? `${target.replace(/\/$/, "")}/${nameOf(path)}` : target;
   if (!isFolder(dirname(to)))
     throw new Failure(exit.notFound, `there is no folder ${dirname(to)} on this computer`, "make it first");
   const draft = mkdtempSync(`${dirname(to)}/.aether-cp-`);
   process.once("exit", () => rmSync(draft, { recursive: true, force: true, maxRetries: 3 }));
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(exit.interrupted));
-  const stream = await openStream(context, instance, { t: "download", ...placeOf(instance), path });
+  const stream = await openStream(context, instance, { t: "download", ...placeOf(instance), path, stale });
   const success = succeeded(stream, instance);
   // Why the archive ended says more than that it ended too early.
   async function* archive(): AsyncGenerator<Buffer> {

@@ -10,12 +10,13 @@ import { openStream } from "./stream.ts";
 const size = () => ({ columns: process.stdout.columns || 80, rows: process.stdout.rows || 24 });
 
 export const run: Run = async (call, shell) => {
-  const { context, instance } = await findRunning(call, shell, call.arg("workload"));
+  const { context, instance, stale } = await findRunning(call, shell, call.arg("workload"));
   const atTerminal = call.command.path[0] === "shell" && shell.inIsTerminal;
   const { end, stdout, stderr, exited } = await openStream(context, instance, {
     t: "exec",
     placement: instance.placement,
     command: call.texts("command"),
+    stale,
     ...(atTerminal && { terminal: { name: shell.env["TERM"] || "xterm", ...size() } }),
   });
   if (atTerminal) {

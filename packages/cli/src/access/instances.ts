@@ -7,6 +7,7 @@ import type { Api } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";
 import { requireLevel } from "../context/require-level.ts";
+import { withStaleReads } from "../context/stale-reads.ts";
 import { orNull, readWorkload } from "../placement/read.ts";
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
@@ -62,21 +63,23 @@ export async function findRunning(
   call: Invocation,
   shell: Shell,
   word: string,
-): Promise<{ context: Context; instance: InstanceShown }> {
+): Promise<{ context: Context; instance: InstanceShown; stale: boolean }> {
   const { name, given } = targetOf(call, word);
   const connection = await connect(call, shell);
-  const workload = await readTarget(connection.api, name, shell).finally(() => connection.close());
-  return { context: connection.context, instance: runningOf(workload, given, shell) };
+  const api = withStaleReads(connection.api, shell);
+  const workload = await readTarget(api, name, shell).finally(() => connection.close());
+  return { context: connection.context, instance: runningOf(workload, given, shell), stale: api.isStale() };
 }
 
 export type Copied = Pick<InstanceShown, "workload" | "name" | "node" | "placement"> & { readonly atRest?: true };
 
 /** An instance that runs; else one that has volumes. */
-export async function findCopied(call: Invocation, shell: Shell, word: string): Promise<{ context: Context; instance: Copied }> {
+export async function findCopied(call: Invocation, shell: Shell, word: string): Promise<{ context: Context; instance: Copied; stale: boolean }> {
   const { name, given } = targetOf(call, word);
   const connection = await connect(call, shell);
+  const api = withStaleReads(connection.api, shell);
   try {
-    const workload = await readTarget(connection.api, name, shell);
+    const workload = await readTarget(api, name, shell);
     const asked = workload.instances.some(({ placement }) => placement === given)
       ? given?.split(".")[1]
       : given?.replace(/^[^.]*\./, "");
@@ -86,12 +89,13 @@ export async function findCopied(call: Invocation, shell: Shell, word: string): 
     const volume = runs
       ? undefined
       : workload.volumes.find(({ id, deleting }) => !deleting && slotOf(id) === (asked ?? slotOf(id)));
-    if (volume === undefined) return { context: connection.context, instance: runningOf(workload, given, shell) };
+    if (volume === undefined) return { context: connection.context, instance: runningOf(workload, given, shell), stale: api.isStale() };
     const instance = `${workload.name}.${slotOf(volume.id)}`;
-    await requireLevel(connection.api, 6, `${instance} is not running, and a copy at rest`);
+    await requireLevel(api, 6, `${instance} is not running, and a copy at rest`);
     return {
       context: connection.context,
       instance: { workload: workload.name, name: instance, node: volume.node, placement: instance, atRest: true },
+      stale: api.isStale(),
     };
   } finally {
     connection.close();

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { InstanceShown, WorkloadShown } from "@aether/core/scheduler/shapes";
 import { connect, type Connection } from "../context/connection.ts";
+import { withStaleReads } from "../context/stale-reads.ts";
 import { readWorkload } from "../placement/read.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
@@ -18,11 +19,17 @@ export const run: Run = async (call, shell) => {
     throw usage("a previous log does not grow", "leave out --follow or --previous");
   const connection = await connect(call, shell);
   try {
-    const workload = await readTarget(connection.api, targetOf(call).name, shell);
+    const api = withStaleReads(connection.api, shell);
+    const workload = await readTarget(api, targetOf(call).name, shell);
     const chosen = choose(workload, call);
-    const output: LogOutput = { shell, json: call.output === "json", prefixed: new Set(chosen.map(({ name }) => name)).size > 1 };
+    const output: LogOutput = {
+      shell,
+      isStale: api.isStale,
+      json: call.output === "json",
+      prefixed: new Set(chosen.map(({ name }) => name)).size > 1,
+    };
     const logs = chosen.map((instance) => new PlacementLog(connection.context, instance, call.integer("lines"), output));
-    if (call.switched("follow")) return await follow(connection, workload, logs, call, output);
+    if (call.switched("follow")) return await follow({ ...connection, api }, workload, logs, call, output);
     if (logs.length > 0) return await printEach(logs, shell);
     const why = call.switched("previous") ? "no previous log; restarts on the same node go on in the current one" : "not run yet";
     throw new Failure(exit.notFound, `${workload.name} has ${why}`, `aether workload show ${workload.name}`);

@@ -13,6 +13,8 @@ import { openStream } from "./stream.ts";
 export interface LogOutput {
   readonly shell: Shell;
   readonly json: boolean;
+  /** Whether the workload was last read without a quorum. */
+  readonly isStale?: () => boolean;
   /** It turns true when a followed workload gets more instances. */
   prefixed: boolean;
 }
@@ -49,7 +51,7 @@ export class PlacementLog {
     const { end, stdout, exited } = await openStream(
       this.#context,
       this.instance,
-      request,
+      { ...request, ...this.#mark() },
       (position) => (this.#from = position),
     );
     [this.#end, this.#toldFault] = [end, false];
@@ -86,6 +88,10 @@ export class PlacementLog {
     void this.#end?.transmit(channels.stdin, []);
   }
 
+  #mark(): { readonly stale?: true } {
+    return this.#output.isStale?.() === true ? { stale: true } : {};
+  }
+
   #write(bytes: Buffer): void {
     const { shell, json, prefixed } = this.#output;
     if (!json && !prefixed && !shell.outIsTerminal) return void process.stdout.write(bytes);
@@ -94,7 +100,9 @@ export class PlacementLog {
     const { name: instance, node, placement } = this.instance;
     const prefix = prefixed ? shell.paint("dim", `${instance} | `) : "";
     const shown = (line: string): string =>
-      json ? JSON.stringify({ instance, node, placement, line }) : prefix + (shell.outIsTerminal ? forTerminal(line) : line);
+      json
+        ? JSON.stringify({ instance, node, placement, line, ...this.#mark() })
+        : prefix + (shell.outIsTerminal ? forTerminal(line) : line);
     shell.out(lines.map((line) => `${shown(line)}\n`).join(""));
   }
 }

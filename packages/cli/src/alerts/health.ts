@@ -7,6 +7,7 @@ import { noQuorumReason, reasonOf, withJudgement } from "@aether/core/health/wor
 import { downFinding } from "@aether/core/node/conditions";
 import { connectContext, contextOf, type Connection } from "../context/connection.ts";
 import { isOutOfDate, outOfDateHint } from "../context/https-api.ts";
+import { staleNote } from "../context/stale-reads.ts";
 import { ownTenant } from "../identity/person.ts";
 import { viewCluster, type ClusterView } from "../members/members.ts";
 import type { Run } from "../shell/command.ts";
@@ -33,7 +34,9 @@ export const run: Run = async (call, shell) => {
   const { view, told } = await look(connection, shell.home).finally(() => connection.close());
   const facts = told ?? seenFromHere(view);
   const verdict = withJudgement({ ...facts, reasons: [...facts.reasons, ...ownReasons(view)] });
-  printResult(call, shell, verdict, render(verdict, shell.paint));
+  const isStale = told !== null && !told.quorum.holds;
+  printResult(call, shell, { ...verdict, ...(isStale && { stale: true }) }, render(verdict, shell.paint));
+  if (isStale) shell.err(staleNote);
   if ((view.featureLevel ?? alertsLevel) < alertsLevel)
     shell.err(`note: only members are judged; alerts need feature level ${alertsLevel}\n`);
   if (verdict.status === "down") return exit.notReady;

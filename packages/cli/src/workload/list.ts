@@ -1,6 +1,7 @@
 import type { WorkloadSummary } from "@aether/core/scheduler/shapes";
 import { allItems } from "../context/list-items.ts";
 import { changeLines, poll } from "../context/poll.ts";
+import { withStaleReads } from "../context/stale-reads.ts";
 import { labelsText } from "../node/profile.ts";
 import { workloadsRoute } from "../placement/read.ts";
 import { ageText, paintState, reasonsText } from "../placement/text.ts";
@@ -16,12 +17,14 @@ type List = readonly WorkloadSummary[];
 
 /** `aether workload list`. */
 export const run: Run = (call, shell) =>
-  withWorkloads(call, shell, async ({ api }) => {
+  withWorkloads(call, shell, async (connection) => {
+    const api = withStaleReads(connection.api, shell);
     const where = { removed: call.switched("removed") ? "true" : undefined, tenant: call.text("tenant") };
     const read = () => allItems(api, workloadsRoute, { where, stale: call.switched("stale") });
     if (call.switched("watch")) return watch(async () => (await read()).items, call, shell);
     const { index, items } = await read();
-    if (call.output === "json") shell.out(`${JSON.stringify({ index, workloads: items })}\n`);
+    const mark = api.isStale() || call.switched("stale") ? { stale: true } : {};
+    if (call.output === "json") shell.out(`${JSON.stringify({ index, ...mark, workloads: items })}\n`);
     else shell.out(items.length === 0 ? "there are no workloads; see: aether run --help\n" : table(items, call, shell));
     return exit.done;
   });

@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
-import { between, diagnostic, hex, MemberId, NodeName, text } from "../kernel/fields.ts";
+import { between, diagnostic, hex, MemberId, NodeName, text, Timestamp } from "../kernel/fields.ts";
 
 export const opening = {
   by: text(128),
@@ -13,6 +13,8 @@ export const opening = {
   address: text(64),
   member: MemberId,
   session: hex(12, 12),
+  /** By the member's clock, if it was opened without a leader and is recorded late. Level 6. */
+  openedAt: Schema.optionalKey(Timestamp),
 };
 
 /** `code` is null when the stream ended before the command. */

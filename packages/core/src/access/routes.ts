@@ -4,6 +4,8 @@ import { between, Index, listOf, matching, text } from "../kernel/fields.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
 
 const placement = text(200);
+/** The member may go by its own rows if it has no leader. */
+const stale = Schema.optional(Schema.Boolean);
 const Word = matching(/^[^\0]*$/, "text without NUL");
 const Cells = between(1, 65_535);
 
@@ -13,6 +15,7 @@ export const LogsRequest = Schema.Struct({
   lines: Schema.optional(Index),
   from: Schema.optional(Schema.Struct({ file: text(100), offset: Index })),
   follow: Schema.Boolean,
+  stale,
 });
 export type LogsRequest = typeof LogsRequest.Type;
 
@@ -20,13 +23,14 @@ const Exec = Schema.Struct({
   t: Schema.Literal("exec"),
   placement,
   command: listOf(Word, 10_000),
+  stale,
   terminal: Schema.optionalKey(
     Schema.Struct({ name: matching(/^[\w.+-]{1,64}$/, "a value of TERM"), columns: Cells, rows: Cells }),
   ),
 });
 
 /** With `atRest`, `placement` names an instance, and the path lies in one of its volumes. Feature level 6. */
-const copy = { placement, path: Word, atRest: Schema.optionalKey(Schema.Literal(true)) };
+const copy = { placement, path: Word, stale, atRest: Schema.optionalKey(Schema.Literal(true)) };
 
 export const AccessRequest = Schema.Union([
   Exec,

@@ -2,6 +2,8 @@
 import { addressText, parseAddress } from "../kernel/address.ts";
 
 export const sessionPath = "/v1/agent";
+/** Where an agent without a session waits to be asked for streams. */
+export const standbyPath = "/v1/agent/standby";
 export const sessionAlpn = "aether-agent/1";
 
 /** The feature level that this build's agent reads, and the first one that had agents. */

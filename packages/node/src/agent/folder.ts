@@ -58,7 +58,8 @@ export class AgentFolder {
   async keyForJoin(): Promise<{ readonly key: string; readonly isNew: boolean }> {
     const stored = await this.#key();
     const key = stored ?? makeKey();
-    for (const file of [files.view, endpointsFile, addressesFile, certificatesFile]) await rm(join(this.path, file), { force: true });
+    for (const file of [files.view, endpointsFile, addressesFile, certificatesFile])
+      await rm(join(this.path, file), { force: true });
     await this.#disk.writeDurably(join(this.path, files.key), key);
     return { key, isNew: stored === null };
   }

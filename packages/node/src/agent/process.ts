@@ -29,6 +29,7 @@ import { addressTowards } from "./resources/addresses.ts";
 import { endWork } from "./resources/end-work.ts";
 import { secretFetcher } from "./resources/fetch-secrets.ts";
 import { AgentStreams } from "./streams/serve.ts";
+import { keepStandby } from "./streams/standby.ts";
 import { Sampler } from "./telemetry/sampler.ts";
 import { emptyView, ownView } from "./view.ts";
 
@@ -147,7 +148,18 @@ export class AgentProcess {
     log.info("started", { node: identity.name, version, duty: ownView(view, identity.name)?.duty ?? "unknown", ...view.epoch });
     agent.start();
     agent.addAddresses(this.#addresses);
+    const standby = new AbortController();
+    void keepStandby(
+      {
+        streams,
+        isNeeded: () => agent.session.member === null && agent.orders.leaseUntil <= this.#clock.now(),
+        addresses: () => agent.access.addresses,
+        dial: (address, path) => dialStream(dial, address, agent.access, path),
+      },
+      standby.signal,
+    );
     const outcome = await ended.promise;
+    standby.abort();
     agent.stop();
     await streams.stop();
     // A node that has left or is revoked gives its workloads their grace.

@@ -183,7 +183,9 @@ function accessOf(
     gateway,
     tls: clientTls(d.tls, { clusterId: cluster.id }),
     addressOf: (id) => d.dialAddressOf(store, id),
-    summon: (name, key) => agents.tickets.summon(agents.hub.questions, name, key),
+    dataDir: d.configuration.dataDir,
+    summon: async (name, key) =>
+      (await agents.tickets.summon(agents.hub.questions, name, key)) ?? agents.tickets.summon(agents.standbys, name, key),
   });
 }
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer as createHttpServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer, type Socket } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
-import { sessionAlpn, sessionPath } from "@aether/core/agent-protocol/endpoint";
+import { sessionAlpn, sessionPath, standbyPath } from "@aether/core/agent-protocol/endpoint";
 import { agentFrameBytesMax, memberFrameBytesMax, type Link } from "@aether/core/agent-protocol/frames";
 import { agentArtifactsPath } from "@aether/core/artifact/names";
 import { agentSecretsPath } from "@aether/core/secret/names";
@@ -18,6 +18,7 @@ import { agentKeyOf } from "./authority.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
 import type { Hub } from "./hub.ts";
 import type { AgentCertificate, SessionPorts } from "./ports.ts";
+import type { Standbys } from "./standbys.ts";
 import type { Tickets } from "./tickets.ts";
 
 export type ServeArtifact = (agent: AgentCertificate, request: IncomingMessage, response: ServerResponse) => void;
@@ -31,6 +32,7 @@ export interface ListenerOptions {
   readonly tls: TlsMaterial;
   readonly hub: Pick<Hub, "accept">;
   readonly tickets?: Tickets;
+  readonly standbys?: Pick<Standbys, "accept">;
   readonly connectionsMax: number;
   readonly onFull: () => void;
   readonly serveArtifact?: ServeArtifact;
@@ -120,6 +122,9 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
     } else if (request.url === agentSecretsPath && agent !== undefined && o.serveSecrets !== undefined) {
       clearTimeout(agent.timer);
       websockets.handleUpgrade(request, socket, head, (websocket) => o.serveSecrets?.(agent.certificate, websocket));
+    } else if (request.url === standbyPath && agent !== undefined && o.standbys !== undefined) {
+      clearTimeout(agent.timer);
+      websockets.handleUpgrade(request, socket, head, (websocket) => o.standbys?.accept(agent.certificate, websocket));
     } else if (request.url === sessionPath && accept !== undefined) websockets.handleUpgrade(request, socket, head, accept);
     else socket.destroy();
   });

@@ -17,6 +17,7 @@ import { Liveness } from "./liveness.ts";
 import type { Confirmation, Heard, SessionPorts } from "./ports.ts";
 import type { Question, Reply } from "./questions.ts";
 import { sharedBarrier } from "./shared-barrier.ts";
+import { Standbys } from "./standbys.ts";
 import { Tickets } from "./tickets.ts";
 
 export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "tellLeader" | "authority"> {
@@ -43,6 +44,7 @@ const repliesBytesMax = 16 * 1024 * 1024;
 export class AgentService {
   readonly hub: Hub;
   readonly tickets = new Tickets();
+  readonly standbys: Standbys;
   /** A controller: the runner starts it. */
   readonly liveness: Liveness;
   /** Why the port is not open although it is needed, or null. */
@@ -63,6 +65,7 @@ export class AgentService {
       heard: makePeerHttp(tls),
       ask: makePeerHttp(tls, undefined, { connectionsMax: 32, replyBytesMax: repliesBytesMax }),
     };
+    this.standbys = new Standbys(p);
     this.liveness = new Liveness(p);
     const keep = (duty?: "shows") =>
       keepAuthority(
@@ -140,6 +143,7 @@ export class AgentService {
         tls,
         hub: this.hub,
         tickets: this.tickets,
+        standbys: this.standbys,
         connectionsMax: max,
         onFull,
         serveArtifact: this.#p.serveArtifact,

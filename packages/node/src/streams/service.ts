@@ -14,6 +14,7 @@ import type { EventStore } from "@aether/store/types";
 import type { WebSocket } from "ws";
 import { openHop } from "../client/open-hop.ts";
 import type { Gateway } from "../gateway/gateway.ts";
+import type { Consistency } from "../gateway/operations.ts";
 import type { ClientTlsOptions } from "../identity/tls.ts";
 import { AccessLog, type AccessLogParts } from "./access-log.ts";
 import { splice } from "./splice.ts";
@@ -47,7 +48,11 @@ export class StreamService {
   constructor(p: StreamServiceParts) {
     this.#p = p;
     this.#log = new AccessLog(p);
-    const timer = setInterval(() => this.#log.sweep(), sweepMs).unref();
+    const timer = setInterval(() => {
+      this.#log.sweep();
+      // What fails stays on disk for the next time.
+      if (p.store.role.leader !== 0) this.#log.recordLate().catch(() => undefined);
+    }, sweepMs).unref();
     const unsubscribe = p.store.onApplied((changed) => {
       for (const [ws, { node, key }] of this.#hops)
         if (changed?.has(`agent/${node}`) !== false && this.#keyOf(node) !== key) ws.terminate();
@@ -65,8 +70,9 @@ export class StreamService {
     workload: string,
     request: LogsRequest | AccessRequest,
   ): Promise<Rejection | null> {
-    const read = await this.#p.gateway.barrier(barrierMs);
-    if (typeof read !== "number") return read;
+    // Stale rows cannot tell that a volume is at rest, nor where its newest copy is.
+    const consistency = await this.#consistency(request.stale === true && !("atRest" in request));
+    if (typeof consistency !== "string") return consistency;
     const target = this.#targetOf(by, workload, request);
     if ("rejected" in target) return target;
     const { node } = target;
@@ -85,7 +91,7 @@ export class StreamService {
         ? { ...orderOf({ ...request, path: target.path }, session), volume: target.access }
         : orderOf(request, session);
       const placement = atRest ? target.access.id : request.placement;
-      return await this.#log.around(workload, { ...recordOf(request), by, address, node, placement, session }, () =>
+      return await this.#log[consistency === "stale" ? "aroundLate" : "around"](workload, { ...recordOf(request), by, address, node, placement, session }, () =>
         begin(order),
       );
     } finally {
@@ -121,6 +127,22 @@ export class StreamService {
         return ws;
       await sleep(againMs);
     }
+  }
+
+  /** A client cannot choose stale rows while this member has a quorum. */
+  async #consistency(mayBeStale: boolean): Promise<Consistency | Rejection> {
+    if (mayBeStale && this.#p.store.role.leader === 0) return "stale";
+    const read = await this.#p.gateway.barrier(barrierMs);
+    if (typeof read === "number") return "linearizable";
+    return mayBeStale && (read.reason === "no_leader" || read.reason === "deadline") ? "stale" : read;
+  }
+
+  /** A client cannot choose stale rows while this member has a quorum. */
+  async #consistency(mayBeStale: boolean): Promise<Consistency | Rejection> {
+    if (mayBeStale && this.#p.store.role.leader === 0) return "stale";
+    const read = await this.#p.gateway.barrier(barrierMs);
+    if (typeof read === "number") return "linearizable";
+    return mayBeStale && (read.reason === "no_leader" || read.reason === "deadline") ? "stale" : read;
   }
 
   async #reach(node: string, open: (key: string) => Promise<WebSocket | null>): Promise<WebSocket | null> {

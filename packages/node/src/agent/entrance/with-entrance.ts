@@ -4,8 +4,8 @@ import { certificatesFile } from "../folder.ts";
 import type { NodeWorkOptions } from "../node-work.ts";
 import { reasonOf } from "../work/record.ts";
 import type { Orders, Work } from "../ports.ts";
+import { checkInstance } from "../resources/health-check.ts";
 import { copyOnDisk } from "../resources/secret-copies.ts";
-import { checkInstance } from "./check-instance.ts";
 import type { Entrance } from "./entrance.ts";
 import { ProxyFolder } from "./proxy-folder.ts";
 

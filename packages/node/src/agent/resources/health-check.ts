@@ -1,10 +1,11 @@
-/** One check of a real task. */
+/** One check of a real task, or of an instance on another node. */
 import { addAbortListener, once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { get as getSecurely } from "node:https";
 import { connect } from "node:net";
 import { finished } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { InstanceCheck } from "@aether/core/routing/spec";
 import { isVisitorLike, portOfCheck, type Check, type CheckKind } from "@aether/core/workload-spec/checks";
 import { fillText } from "../runtime/references.ts";
 import type { Execution, Task } from "../runtime/runtime.ts";
@@ -38,21 +39,34 @@ export async function checkHealth(
   throw new Error(excerpt === "" ? failure.reason : `${failure.reason}: ${excerpt}`);
 }
 
+/** Rejects with the reason. */
+export async function checkInstance(host: string, check: InstanceCheck): Promise<void> {
+  const failure = await ask(host, check, AbortSignal.timeout(check.timeoutMs));
+  if (failure !== undefined) throw new Error(failure.reason);
+}
+
 type Failure = { readonly reason: string; readonly output: string } | undefined;
 
 async function askPort(task: Task, check: Check, signal: AbortSignal, secrets: Secrets | undefined): Promise<Failure> {
   const { path = "/" } = check;
   const declared = portOfCheck(task.template, check);
-  const target = { host: task.host, port: task.ports[declared?.name ?? ""] ?? 0, signal };
-  if (check.type === "tcp") {
+  const port = task.ports[declared?.name ?? ""] ?? 0;
+  if (check.type === "tcp") return ask(task.host, { port }, signal);
+  const headers = await headersOf(task, check, secrets);
+  return ask(task.host, { port, path, isTls: declared?.protocol === "https", headers }, signal);
+}
+
+async function ask(host: string, check: Omit<InstanceCheck, "timeoutMs">, signal: AbortSignal): Promise<Failure> {
+  const { port, path, isTls, headers } = check;
+  const target = { host, port, signal };
+  if (path === undefined) {
     const socket = connect(target);
     await once(socket, "connect").finally(() => socket.destroy());
     return undefined;
   }
-  const headers = await headersOf(task, check, secrets);
   // The check asks whether it answers, not who it is.
   const options = { ...target, path: path.replaceAll(/[^!-~]+/g, encodeURIComponent), agent: false, rejectUnauthorized: false };
-  const request = (declared?.protocol === "https" ? getSecurely : get)({ ...options, headers }).on("error", () => undefined);
+  const request = (isTls === true ? getSecurely : get)({ ...options, headers }).on("error", () => undefined);
   const [response] = (await once(request, "response")) as [IncomingMessage];
   const { statusCode = 0 } = response;
   let body = "";

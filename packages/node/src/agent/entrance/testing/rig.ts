@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { EntranceReport, EntranceSettings } from "@aether/core/entrance/settings";
 import type { Routing, RoutingReport } from "@aether/core/routing/spec";
 import { bootClock } from "../../boot-clock.ts";
-import { checkInstance } from "../check-instance.ts";
+import { checkInstance } from "../../resources/health-check.ts";
 import { Entrance } from "../entrance.ts";
 import { GuardedProxy } from "../guarded-proxy.ts";
 import { ProxyFolder, waitUntil } from "../proxy-folder.ts";
