@@ -74,7 +74,11 @@ export async function findRunning(
 export type Copied = Pick<InstanceShown, "workload" | "name" | "node" | "placement"> & { readonly atRest?: true };
 
 /** An instance that runs; else one that has volumes. */
-export async function findCopied(call: Invocation, shell: Shell, word: string): Promise<{ context: Context; instance: Copied; stale: boolean }> {
+export async function findCopied(
+  call: Invocation,
+  shell: Shell,
+  word: string,
+): Promise<{ context: Context; instance: Copied; stale: boolean }> {
   const { name, given } = targetOf(call, word);
   const connection = await connect(call, shell);
   const api = withStaleReads(connection.api, shell);
@@ -89,7 +93,8 @@ export async function findCopied(call: Invocation, shell: Shell, word: string): 
     const volume = runs
       ? undefined
       : workload.volumes.find(({ id, deleting }) => !deleting && slotOf(id) === (asked ?? slotOf(id)));
-    if (volume === undefined) return { context: connection.context, instance: runningOf(workload, given, shell), stale: api.isStale() };
+    if (volume === undefined)
+      return { context: connection.context, instance: runningOf(workload, given, shell), stale: api.isStale() };
     const instance = `${workload.name}.${slotOf(volume.id)}`;
     await requireLevel(api, 6, `${instance} is not running, and a copy at rest`);
     return {

@@ -91,8 +91,10 @@ export class StreamService {
         ? { ...orderOf({ ...request, path: target.path }, session), volume: target.access }
         : orderOf(request, session);
       const placement = atRest ? target.access.id : request.placement;
-      return await this.#log[consistency === "stale" ? "aroundLate" : "around"](workload, { ...recordOf(request), by, address, node, placement, session }, () =>
-        begin(order),
+      return await this.#log[consistency === "stale" ? "aroundLate" : "around"](
+        workload,
+        { ...recordOf(request), by, address, node, placement, session },
+        () => begin(order),
       );
     } finally {
       agent.close();
@@ -127,14 +129,6 @@ export class StreamService {
         return ws;
       await sleep(againMs);
     }
-  }
-
-  /** A client cannot choose stale rows while this member has a quorum. */
-  async #consistency(mayBeStale: boolean): Promise<Consistency | Rejection> {
-    if (mayBeStale && this.#p.store.role.leader === 0) return "stale";
-    const read = await this.#p.gateway.barrier(barrierMs);
-    if (typeof read === "number") return "linearizable";
-    return mayBeStale && (read.reason === "no_leader" || read.reason === "deadline") ? "stale" : read;
   }
 
   /** A client cannot choose stale rows while this member has a quorum. */

@@ -1,0 +1,159 @@
+/** docs/without-members.md on a real cluster: two members die under a client, then the third. The rest lives through day 8. */
+import { spawn, spawnSync } from "node:child_process";
+import { readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import { request as requestSecurely } from "node:https";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterAll, expect, it } from "vitest";
+import { awaitEnd, signalProcess, startOf } from "@aether/cloud/local/process-table";
+import { writeRecord } from "@aether/cloud/local/registry";
+import type { EntranceShown } from "@aether/core/entrance/routes";
+import { ProxyFolder } from "@aether/node/agent/entrance/proxy-folder";
+import { get } from "@aether/node/agent/entrance/testing/instance";
+import { signalGroup } from "@aether/node/agent/runtime/processes";
+import { canShift, fakeTime } from "@aether/node/testing/fake-time";
+import { Site } from "./testing/site.ts";
+
+const site = new Site(200);
+const { operator } = site;
+const patiently = { timeout: 90_000, interval: 200 };
+const host = "till.test";
+const inFolder = (name: string): string => join(operator.folder, name);
+const clock = inFolder("clock");
+const shiftable = canShift ? { ...fakeTime, FAKETIME_TIMESTAMP_FILE: clock, FAKETIME_CACHE_DURATION: "1" } : {};
+const dataOf = (node: string): string => join(operator.clusterFolder, "agents", node, "data");
+
+const program = `import { existsSync } from "node:fs";
+import { Resolver } from "node:dns/promises";
+import { createServer } from "node:http";
+const { AETHER_DNS, AETHER_INSTANCE, PORT, WORD } = process.env;
+const resolver = new Resolver();
+resolver.setServers([AETHER_DNS]);
+console.log("open");
+createServer(async ({ url }, answer) => {
+  if (url === "/ready") answer.writeHead(existsSync(process.argv[2] + AETHER_INSTANCE) ? 503 : 200).end();
+  else if (url === "/peers") answer.end(String(await resolver.resolveSrv("till.service.aether").then((all) => all.length, String)));
+  else answer.end(AETHER_INSTANCE + " " + WORD);
+}).listen(PORT);
+`;
+const blueprint = `name = "till"
+[deployment]
+healthy_for = "0s"
+[[services]]
+command = ${JSON.stringify([process.execPath, inFolder("till.mjs"), inFolder("unready-")])}
+instances = 3
+memory = "128MiB"
+environment = { WORD = "\${secrets:word}" }
+restart.delay = "0s"
+readiness = { path = "/ready", timeout = "20s" }
+routes = [{ host = "${host}", tls = "cluster" }]
+`;
+
+afterAll(() => site.stop());
+
+/** Kills a daemon, and starts the same command with the time of the file `clock`. */
+async function restart(registry: "instances" | "agent-instances", name: string, meanwhile?: () => Promise<void>) {
+  const record = operator.instances(registry).find((one) => one.name === name);
+  if (!record?.process) throw new Error(`${name} does not run`);
+  const proc = `/proc/${record.process.pid}`;
+  const wordsIn = (file: string): string[] => readFileSync(join(proc, file), "utf8").split("\0").filter(Boolean);
+  const [[command = "", ...args], cwd] = [wordsIn("cmdline"), readlinkSync(join(proc, "cwd"))];
+  const env = Object.fromEntries(wordsIn("environ").map((line) => line.split(/=(.*)/s, 2))) as Record<string, string>;
+  // Otherwise a member's agent would end with it.
+  await writeRecord(join(operator.clusterFolder, registry), { ...record, power: "off" });
+  signalProcess(record.process, "SIGKILL");
+  await awaitEnd(record.process, 30_000);
+  await meanwhile?.();
+  const child = spawn(command, args, { cwd, env: { ...env, ...shiftable }, detached: true, stdio: "ignore" });
+  child.unref();
+  const { pid = 0 } = child;
+  await writeRecord(join(operator.clusterFolder, registry), { ...record, process: { pid, start: startOf(pid) ?? "ended" } });
+}
+
+const visit = (port: number, path = "/") => get({ port, path, headers: { host } }).then(({ body }) => body, String);
+
+/** Which instances answer at an entrance. */
+async function answersAt(port: number): Promise<string[]> {
+  const answers = [];
+  for (let count = 0; count < 9; count++) answers.push(await visit(port));
+  return [...new Set(answers)].toSorted();
+}
+
+/** Visits all entrances until `act` is done. Resolves with what went wrong. */
+async function underClient(act: () => Promise<void>): Promise<readonly string[]> {
+  const [lost, end] = [new Array<string>(), new AbortController()];
+  const clients = site.entrances.map(async ({ node, port }) => {
+    for (; !end.signal.aborted; await sleep(100)) {
+      const answer = await visit(port);
+      if (!answer.endsWith(" sesame")) lost.push(`${node}: ${answer}`);
+    }
+  });
+  await act().finally(() => end.abort());
+  await Promise.all(clients);
+  return lost;
+}
+
+it("services outlive two members, and then all three", { timeout: 500_000 }, async () => {
+  await site.form();
+  writeFileSync(clock, "+0");
+  await restart("instances", "n3");
+  writeFileSync(inFolder("till.mjs"), program);
+  writeFileSync(inFolder("till.toml"), blueprint);
+  writeFileSync(inFolder("word"), "sesame");
+  await operator.json("secret", "set", "word", `@${inFolder("word")}`);
+  await operator.json("deploy", inFolder("till.toml"));
+  const asOncall = (...words: string[]) => operator.begin(words, { AETHER_HOME: inFolder("oncall") }).ended;
+  await operator.json("operator", "add", "oncall", "--file", inFolder("oncall.pem"));
+  expect((await asOncall("context", "import", inFolder("oncall.pem"))).code).toBe(0);
+  await operator.json("operator", "revoke", "oncall");
+  const ca = (await operator.run("tls", "ca")).stdout;
+  const { entrances } = await site.call<{ entrances: EntranceShown[] }>("GET", "/v1/entrances");
+  const visitSecurely = ({ settings }: EntranceShown) =>
+    get({ port: settings.httpsPort, headers: { host }, ca } as never, undefined, requestSecurely).then(
+      ({ status }) => status,
+      String,
+    );
+  const secureAnswers = () => Promise.all(entrances.map(visitSecurely));
+  await expect.poll(secureAnswers, patiently).toEqual([200, 200, 200]);
+  const everyAnswer = () => Promise.all(site.entrances.map(({ port }) => answersAt(port)));
+  const answersOf = (...slots: number[]) => site.entrances.map(() => slots.map((slot) => `till-r1.${slot} sesame`));
+  await expect.poll(everyAnswer, patiently).toEqual(answersOf(0, 1, 2));
+
+  const lost = await underClient(async () => {
+    for (const name of ["n1", "n2"]) await operator.killMember(name);
+    // Agents' certificates last 7 days.
+    writeFileSync(clock, "+8d");
+    await restart("agent-instances", "n1");
+    const listed = () => operator.json("workload", "list").catch(String);
+    await expect.poll(listed, patiently).toMatchObject({ stale: true, workloads: [{ name: "till-r1", ready: 3 }] });
+    const logged = async () => (await operator.run("logs", "till", "-o", "json")).stdout.match(/"line":"open","stale":true/g);
+    const [health, revoked] = await Promise.all([operator.json("health"), asOncall("exec", "till", "--", "true")]);
+    await expect.poll(logged, patiently).toHaveLength(3);
+    expect(health).toMatchObject({ status: "down", stale: true });
+    expect(revoked).toMatchObject({ code: 1, stderr: expect.stringContaining("revoked") as string });
+    expect(await operator.run("exec", "till", "--", "sh", "-c", 'echo "$WORD"; exit 7')).toMatchObject({
+      code: 7,
+      stdout: "sesame\n",
+      stderr: expect.stringContaining("note: stale") as string,
+    });
+    await operator.killMember("n3");
+    await expect.poll(everyAnswer, patiently).toEqual(answersOf(0, 1, 2));
+  });
+  expect(lost).toEqual([]);
+
+  // Two nodes lose their agent, and their proxy with all that it has in memory. The third loses its proxy's process.
+  for (const node of ["n1", "n2"]) await restart("agent-instances", node, () => new ProxyFolder(dataOf(node)).clear());
+  signalGroup(site.proxyOf("n3"), "SIGKILL");
+  await expect.poll(secureAnswers, patiently).toEqual([200, 200, 200]);
+  for (const slot of [0, 1, 2]) signalGroup(site.processOf(`till-r1.${slot}`), "SIGKILL");
+  await expect.poll(everyAnswer, patiently).toEqual(answersOf(0, 1, 2));
+  for (const { port } of site.entrances) await expect.poll(() => visit(port, "/peers"), patiently).toBe("3");
+  writeFileSync(inFolder("unready-till-r1.1"), "");
+  await expect.poll(everyAnswer, patiently).toEqual(answersOf(0, 2));
+  const inClear = ["-rlE", "sesame|PRIVATE KEY", "--exclude=agent.key", ...["n1", "n2", "n3"].map(dataOf)];
+  expect(spawnSync("grep", inClear, { encoding: "utf8" }).stdout).toBe("");
+
+  await operator.json("cluster", "start");
+  const history = async () => (await operator.run("history", "access/till-r1")).stdout;
+  await expect.poll(history, { ...patiently, interval: 1_000 }).toMatch(/AccessOpened[^]*AccessClosed.*code=7/);
+});
