@@ -203,7 +203,7 @@ const stories: readonly (readonly [
       advanced("candidate-failed", "rolling-back"),
       advanced("stable-unhealthy", "failed"),
     ],
-    sample("DeploymentRequested", { id: "web.3", release: { number: 3 } }),
+    sample("DeploymentRequested", { id: "web.3", release: { number: 3, spec: specOf() } }),
   ],
 ];
 

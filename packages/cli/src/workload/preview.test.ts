@@ -54,11 +54,11 @@ it("a dry run prints what each service and job would run", () => {
     migrate
       instances  1
       type       job, process
+      timeout    5m
       command    migrate 'a b'
       resources  cpu 0.5, memory 256 MiB
       placing    pool default, priority 50
       before     web
-      timeout    5m
 
     "
   `);

@@ -31,7 +31,6 @@ export function previewText(spec: WorkloadSpec, more: Readonly<Record<string, st
     ...specFacts(spec),
     "next run": next == null ? "" : `${momentText(next)} UTC`,
     before: spec.before?.join(", "),
-    timeout: template.timeoutMs === undefined ? "" : durationText(template.timeoutMs),
     uses: template.uses?.join(", "),
     ...more,
   };

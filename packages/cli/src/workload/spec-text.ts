@@ -1,4 +1,5 @@
 /** A spec in words. */
+import { durationText } from "@aether/core/config/backup-settings";
 import { isDeepStrictEqual } from "node:util";
 import type { Amounts } from "@aether/core/bid/protocol";
 import { quoted } from "@aether/core/text/shell-quote";
@@ -39,7 +40,7 @@ export function specFacts({ type, schedule, tenant, labels, priority, spread, co
       .flat()
       .join(", "),
     schedule: schedule && `${schedule.cron} (${schedule.timeZone})`,
-    timeout: template.timeoutMs === undefined ? undefined : `${template.timeoutMs / 1_000} s`,
+    timeout: template.timeoutMs === undefined ? undefined : durationText(template.timeoutMs),
     image: fileText(template.image),
     artifact: template.unpack ? `${fileText(template.artifact)}, unpacked` : fileText(template.artifact),
     init: template.init && commandText(template.init.command),
