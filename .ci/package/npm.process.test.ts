@@ -40,7 +40,7 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe("the npm package", () => {
-  it("goes from an empty folder to a cluster of three in two commands", async () => {
+  it("goes from an empty folder to a cluster of three, and to an application that answers", async () => {
     const home = join(folder, "whole");
     const operator = new Operator("dev", "");
     try {
@@ -53,6 +53,10 @@ describe("the npm package", () => {
       const [daemon] = operator.instances();
       const words = readFileSync(`/proc/${daemon?.process?.pid}/cmdline`, "utf8").split("\0");
       expect(words).toContain(join(home, "node_modules/@aether/cli/dist/aetherd.js"));
+      expect(aether("init")).toMatchObject(done);
+      const deployed = aether("deploy");
+      expect(deployed, deployed.stderr).toMatchObject(done);
+      expect(await (await fetch(deployed.stdout.trim().split("\n").at(-1) ?? "")).text()).toContain("Hello from");
       const bundle = aether("cloud", "bundle", join(folder, "bundle.tar.gz"), "-o", "json");
       expect(bundle, bundle.stderr).toMatchObject(done);
       expect(aether("cluster", "destroy", "--yes")).toMatchObject(done);

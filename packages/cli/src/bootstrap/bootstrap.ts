@@ -47,7 +47,7 @@ export const run: Run = async (call, shell) => {
   try {
     const ready = await bootstrapCluster(asked, shell, steps);
     for (const warning of steps.warnings) shell.err(`warning: ${warning}\n`);
-    shell.out(call.output === "json" ? `${JSON.stringify(ready)}\n` : readyText(ready));
+    shell.out(call.output === "json" ? `${JSON.stringify(ready)}\n` : readyText(ready, asked.from !== null));
     if (asked.from !== null) await noteInheritedAgents(shell, ready.name);
     return exit.done;
   } finally {
@@ -167,9 +167,15 @@ async function build(b: Bootstrap, { from, withArtifacts }: Asked): Promise<Read
   }
 }
 
-const readyText = (ready: ReadyCluster): string =>
+const readyText = (ready: ReadyCluster, isRestored: boolean): string =>
   `cluster ${ready.name} is ready: ${counted(ready.members.length, "member")}, leader ${ready.leader}\n` +
   (ready.entrances === undefined ? "" : `entrances: ${ready.entrances.join(" ")}\n`) +
-  (ready.runsWorkloads === false
-    ? "its members run no workloads; next: aether cluster scale --agents 1 · aether cluster status\n"
-    : "next: aether init · aether deploy · aether dashboard\n");
+  `${nextText(isRestored ? undefined : ready.runsWorkloads)}\n`;
+
+/** A cluster that was found or restored may have agents and applications already. */
+function nextText(runsWorkloads: boolean | undefined): string {
+  if (runsWorkloads === undefined) return "next: aether cluster status · aether apps · aether dashboard";
+  return runsWorkloads
+    ? "next: aether init · aether deploy · aether dashboard"
+    : "its members run no workloads; next: aether cluster scale --agents 1 · aether cluster status";
+}

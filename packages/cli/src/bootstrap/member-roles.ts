@@ -17,7 +17,7 @@ import { readEntrances } from "../routes/entrances.ts";
 import { printable } from "../shell/printable.ts";
 
 interface Roles {
-  readonly runsWorkloads: boolean;
+  readonly runsWorkloads?: boolean;
   readonly entrances?: readonly string[];
 }
 
@@ -25,7 +25,8 @@ interface Roles {
 export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identity): Promise<Roles> {
   const { agents, entrances } = memberRolesIn(b.plan.configuration);
   // What an operator has drained or closed in a finished cluster is not waited for.
-  if (!agents || b.steps.journal.state === "ready") return { runsWorkloads: agents };
+  if (b.steps.journal.state === "ready") return {};
+  if (!agents) return { runsWorkloads: false };
   const connection = await connectContext(context);
   try {
     const w = { connection, withinMs: b.waitMs, say: (text: string) => b.steps.say(text) };

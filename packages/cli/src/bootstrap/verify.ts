@@ -27,7 +27,7 @@ export interface ReadyCluster {
   }[];
   /** Keys of the file that a cluster which was there already has other values of; left out when there are none. */
   readonly differs?: readonly string[];
-  /** Whether its members do. */
+  /** Whether its members do. This and `entrances` are told only by the run that finishes the cluster. */
   readonly runsWorkloads?: boolean;
   /** The URLs of the members' entrances that serve; left out when there are none. */
   readonly entrances?: readonly string[];
