@@ -1,6 +1,6 @@
 /** docs/without-members.md on a real cluster: two members die under a client, then the third. The rest lives through day 8. */
 import { spawn, spawnSync } from "node:child_process";
-import { readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import { readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
 import { request as requestSecurely } from "node:https";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,6 +11,7 @@ import type { EntranceShown } from "@aether/core/entrance/routes";
 import { ProxyFolder } from "@aether/node/agent/entrance/proxy-folder";
 import { get } from "@aether/node/agent/entrance/testing/instance";
 import { signalGroup } from "@aether/node/agent/runtime/processes";
+import { textIn } from "@aether/node/agent/telemetry/reading";
 import { canShift, fakeTime } from "@aether/node/testing/fake-time";
 import { Site } from "./testing/site.ts";
 
@@ -153,7 +154,11 @@ it("services outlive two members, and then all three", { timeout: 500_000 }, asy
   const inClear = ["-rlE", "sesame|PRIVATE KEY", "--exclude=agent.key", ...["n1", "n2", "n3"].map(dataOf)];
   expect(spawnSync("grep", inClear, { encoding: "utf8" }).stdout).toBe("");
 
+  rmSync(inFolder("unready-till-r1.1"));
   await operator.json("cluster", "start");
   const history = async () => (await operator.run("history", "access/till-r1")).stdout;
   await expect.poll(history, { ...patiently, interval: 1_000 }).toMatch(/AccessOpened[^]*AccessClosed.*code=7/);
+  await operator.json("scale", "till", "--instances", "2");
+  const held = () => ["n1", "n2", "n3"].map((node) => textIn(join(dataOf(node), "held-ports.json"))).join();
+  await expect.poll(held, patiently).toContain('"workload":"till-r1"');
 });

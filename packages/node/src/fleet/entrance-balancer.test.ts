@@ -26,8 +26,11 @@ it("a cloud's load balancer holds the entrances on duty that name it, and none a
     }),
   ];
   const leader = world.executor(1);
-  const after = async (command: { type: string; id: string }): Promise<readonly string[]> => {
-    expect(world.say(command)).toMatchObject({ ok: true });
+  const after = async (
+    command: { type: string; id: string },
+    role: "operator" | "member" = "operator",
+  ): Promise<readonly string[]> => {
+    expect(role === "member" ? world.say(command, { name: "n1", role }) : world.say(command)).toMatchObject({ ok: true });
     await settle(world, leader, 6);
     const behind = fake.balancers.get(id)?.targets.map(({ server }) => String(server.id));
     return ["n1", "a1", "a2"].filter((node) => behind?.includes(world.rowOf(node)?.id ?? ""));
@@ -47,6 +50,11 @@ it("a cloud's load balancer holds the entrances on duty that name it, and none a
   }
   expect(await after(open("a1", "front"))).toEqual(["a1"]);
   expect(await after(open("a2", "front"))).toEqual(["a1", "a2"]);
+  const contact = (node: string, to: string) =>
+    after({ type: "RecordAgentContact", id: node, ...{ contact: to, names: [node], asOf: world.world.index } }, "member");
+  const seen = [];
+  for (const to of ["suspected", "lost", "reachable"]) seen.push(await contact("a1", to), await contact("a2", to));
+  expect(seen.map((nodes) => nodes.join())).toEqual(["a1,a2", "a1,a2", "a2", "a1,a2", "a1", "a1,a2"]);
   expect(await after({ type: "DrainAgent", id: "a1" })).toEqual(["a2"]);
   expect(await after(open("a2", "api", "absent"))).toEqual([]);
   expect(shownEntrances(world.world)[1]?.message).toMatch(/api: it is the members' load balancer.*; load balancer absent: ./);

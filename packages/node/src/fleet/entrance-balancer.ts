@@ -36,15 +36,24 @@ export function entranceBalancers(p: Parts): PeriodicTask {
   };
 }
 
-/** Whether a proxy answers is left to the balancer's own health check, which is faster and needs no leader. */
+/**
+ * Whether a proxy answers is left to the balancer's own health check, which is faster and needs no leader. That cannot see stale routes,
+ * so a lost entrance is taken out, unless all are lost.
+ */
 function desiredTargets(world: World): ReadonlyMap<string, readonly string[]> {
   const desired = new Map([...world.all(balancers)].map(({ id }) => [id, new Array<string>()]));
+  const lost = new Set<string>();
   for (const { id: node, row } of world.all(entrances)) {
     const [agent, machine] = [world.get(agents, node)?.row, world.get(instances, node)?.row];
     const isOnDuty = !row.closing && agent?.duty === "on-duty" && standingOf(agent) === "active";
     if (!isOnDuty || machine?.state !== "enrolled" || machine.id === null) continue;
+    if (agent.contact === "lost") lost.add(machine.id);
     for (const name of new Set(row.settings.loadBalancers))
       desired.set(name, [...(desired.get(name) ?? []), machine.id].toSorted());
+  }
+  for (const [name, targets] of desired) {
+    const fresh = targets.filter((id) => !lost.has(id));
+    if (fresh.length > 0) desired.set(name, fresh);
   }
   return desired;
 }

@@ -1,0 +1,63 @@
+/** What agents are told, and may do, for the days without a leader. */
+import { EventEmitter } from "node:events";
+import { beforeEach, expect, it } from "vitest";
+import type { WebSocket } from "ws";
+import type { Horizon } from "@aether/core/agent-protocol/frames";
+import { RevokeAgent } from "@aether/core/agent/commands";
+import { OpenEntrance } from "@aether/core/entrance/commands";
+import { defaultSettings } from "@aether/core/entrance/settings";
+import type { AgentCertificate } from "./ports.ts";
+import { Standbys } from "./standbys.ts";
+import { joinBox, type LabBox } from "./testing/lab-box.ts";
+import { Lab } from "./testing/lab.ts";
+
+let lab: Lab;
+let [edge, other]: [LabBox, LabBox] = [] as never;
+beforeEach(async () => {
+  lab = new Lab();
+  [edge, other] = [await joinBox(lab, "edge"), await joinBox(lab, "other")];
+});
+
+it("each confirmation names the node that is lost, until it returns", async () => {
+  let horizon: Horizon | undefined;
+  other.restart({ onHorizon: (told) => (horizon = told) });
+  edge.plugged = false;
+  await lab.clock.advance(60_000);
+  expect(horizon?.lost).toEqual({ node: "edge", index: edge.row?.contactIndex });
+  edge.plugged = true;
+  await lab.clock.advance(40_000);
+  expect(horizon).toEqual({ index: lab.members[0].store.applied });
+});
+
+it("an entrance hears in its session that the last older agent was upgraded", async () => {
+  edge.restart({ level: 6 });
+  other.restart({ level: 5 });
+  await lab.clock.advance(2_000);
+  lab.submit(OpenEntrance.of("edge", { settings: defaultSettings }));
+  await lab.clock.advance(2_000);
+  expect(edge.view?.things["entrance/edge"]).toEqual({ ...defaultSettings, closing: false, opened: expect.any(Number) });
+  other.restart({ level: 6 });
+  await lab.clock.advance(2_000);
+  expect(edge.view?.things["entrance/edge"]).toMatchObject({ lasting: true });
+});
+
+it("a member lets an agent wait with an expired certificate, but not with another key, cluster, or a revoked one", async () => {
+  const standbys = new Standbys({ clusterId: lab.clusterId, store: lab.members[0].store });
+  const isReached = async (certificate: AgentCertificate): Promise<boolean> => {
+    const ws = new EventEmitter();
+    const terminate = () => ws.emit("close");
+    standbys.accept(
+      certificate,
+      Object.assign(ws, { terminate, send: (text: string) => ws.emit("message", text) }) as never as WebSocket,
+    );
+    const replies = await standbys.ask({ names: [certificate.name], topic: "stream", body: { ticket: "1" }, withinMs: 5_000 });
+    terminate();
+    return replies.length > 0;
+  };
+  lab.submit(RevokeAgent.of("other", {}));
+  await lab.clock.advance(100);
+  const seen = [await isReached(other.certificate)];
+  for (const change of [{ digest: "0" }, { clusterId: "0" }, { until: 0 }])
+    seen.push(await isReached({ ...edge.certificate, ...change }));
+  expect(seen).toEqual([false, false, false, true]);
+});
