@@ -39,6 +39,7 @@ export const tenancyCommands: readonly CommandSpec[] = [
       text("fence-after", "TIME", "from suspecting a node to fencing it (5s)"),
       text("fence-guard-nodes", "N", "fence nobody while at least N are silent (3),"),
       text("fence-guard-percent", "N", "and these are more than N % of the pool (30)"),
+      { ...text("when-cut-off", "WHAT", "singletons then: stop, run, or auto (auto)"), completion: ["stop", "run", "auto"] },
       ifVersion,
       yes,
     ],

@@ -33,6 +33,7 @@ const ruleFlags: FieldFlags<Pool> = {
   fenceAfterMs: ["fence-after", parseDelay],
   fenceGuardNodes: ["fence-guard-nodes", parseNumber],
   fenceGuardPercent: ["fence-guard-percent", parsePercent],
+  whenCutOff: ["when-cut-off", (text) => text],
 };
 
 export const set: Run = (call, shell) =>
@@ -87,6 +88,8 @@ const memberColumns: readonly Column<Member>[] = [
   ...usageColumns<Member>(({ reserved }) => reserved),
 ];
 
+const cutOffTexts = { auto: "", stop: "stop when they are cut off", run: "run on when they are cut off" };
+
 export const show: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const pool = await readPool(api, nameOf(call, GroupName));
@@ -101,6 +104,7 @@ export const show: Run = (call, shell) =>
       bidders: `at most ${rules.biddersMax}`,
       fences: `${humanDuration(rules.fenceAfterMs)} after a node is suspected`,
       guard: `no fence while at least ${counted(rules.fenceGuardNodes, "node")} and more than ${rules.fenceGuardPercent} % are silent`,
+      singletons: cutOffTexts[rules.whenCutOff ?? "auto"],
     });
     const rows = [...members, { name: counted(members.length, "node"), reserved }];
     printResult(call, shell, pool, `${facts}\n${renderTable(memberColumns, rows, false, shell.columns).trimEnd()}`);

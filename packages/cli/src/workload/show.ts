@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { WorkloadShown } from "@aether/core/scheduler/shapes";
 import { bytesText } from "@aether/core/text/bytes-text";
+import { isTiedToNode } from "@aether/core/workload-spec/lease";
 import { readTarget } from "../access/instances.ts";
 import type { Api } from "../context/api.ts";
 import { poll } from "../context/poll.ts";
@@ -51,6 +52,21 @@ const volumeColumns: readonly Column<WorkloadShown["volumes"][number]>[] = [
 
 const overdueText = ", overdue: the run before has not ended";
 
+function cutOffText({ name, spec, instances }: WorkloadShown): string {
+  const isBound = spec.template.stay === true || spec.type === "daemon" || isTiedToNode(spec.template);
+  const texts = {
+    stop: "stops with its node's lease",
+    run: isBound ? "runs on" : "runs on, and moves only when a power switch or a person has proven its node off",
+  };
+  const groups = Map.groupBy(instances, ({ whenCutOff: now, whenCutOffAfterRestart: next }) =>
+    now === undefined ? "" : `${texts[now]}${next === undefined ? "" : ` (to make it ${next}: aether workload restart ${name})`}`,
+  );
+  groups.delete("");
+  return Array.from(groups, ([text, all]) =>
+    groups.size === 1 ? text : `${all.map((one) => one.name).join(", ")}: ${text}`,
+  ).join("; ");
+}
+
 function render(workload: Awaited<ReturnType<typeof withUsage>>, shell: Shell, wide: boolean): string {
   const { name, state, ready, desired, waiting, nextRunAt, instances, earlier, volumes } = workload;
   const unenforced = [...new Set(instances.flatMap((instance) => instance.unenforced))];
@@ -62,6 +78,7 @@ function render(workload: Awaited<ReturnType<typeof withUsage>>, shell: Shell, w
     "next run": nextRunAt === null ? "" : `${momentText(nextRunAt)} UTC${workload.overdueSince === undefined ? "" : overdueText}`,
     revision: String(workload.revision),
     ...specFacts(workload.spec),
+    "if cut off": cutOffText(workload),
   });
   const notes = [
     ...instances.filter((one) => causeText(one) !== "").map((one) => `${one.name} on ${one.node}: ${statusText(one)}\n`),

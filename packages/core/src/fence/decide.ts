@@ -1,5 +1,6 @@
 /** Asking for a fence, confirming it and cancelling it. */
 import { agents, isGone } from "../agent/state.ts";
+import { theCluster } from "../cluster/state.ts";
 import { noSuchNode } from "../fencing/decide.ts";
 import { isNode } from "../fencing/state.ts";
 import { reject } from "../kernel/command.ts";
@@ -9,7 +10,7 @@ import { placements } from "../placement/state.ts";
 import { CancelFence, ConfirmFence, RequestFence } from "./commands.ts";
 import { FenceCancelled, FenceProven, FenceRequested, type Cause } from "./events.ts";
 import { Guards } from "./guards.ts";
-import { contactOf, incarnationOf } from "./review.ts";
+import { contactOf, incarnationOf, runningOn } from "./review.ts";
 import { fences } from "./state.ts";
 import { pendingStates, type FenceState } from "./transitions.ts";
 
@@ -32,7 +33,8 @@ export const fenceRules = [
         ? { events: ofEarlierBoxes.map((each) => PlacementAbandoned.of(each.id, { because })) }
         : leaseRuns;
     if (!isNode(world, id)) return noSuchNode(id);
-    if (state === "proven") return { events: givenUp(world, id).map((each) => PlacementAbandoned.of(each.id, { because })) };
+    if (state === "proven" && !outlastsProof(world, id))
+      return { events: givenUp(world, id).map((each) => PlacementAbandoned.of(each.id, { because })) };
     if (contact === "reachable")
       return reject(
         "conflict",
@@ -55,6 +57,12 @@ export const fenceRules = [
     return { events: pendingStates.includes(state) ? [FenceCancelled.of(id, { because })] : [] };
   }),
 ];
+
+/** Something may run on there, which a proof by the lease says nothing of. */
+const outlastsProof = (world: World, node: string): boolean =>
+  world.get(fences, node)?.row.proof?.by === "lease" &&
+  (theCluster(world)?.row.featureLevel ?? 1) >= 6 &&
+  (runningOn(world, node).length > 0 || (world.get(agents, node)?.row.report?.state.strays.length ?? 0) > 0);
 
 /** A proof by the lease does not end these. */
 function givenUp(world: World, node: string) {

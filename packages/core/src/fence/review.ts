@@ -6,7 +6,7 @@ import { instances } from "../instance/state.ts";
 import type { World } from "../kernel/world.ts";
 import { members } from "../node/state.ts";
 import { isTiedByData } from "../placement/decide.ts";
-import { boxKey, placements } from "../placement/state.ts";
+import { boxKey, placements, type PlacementRow } from "../placement/state.ts";
 import { poolOf, rulesOf } from "../pool/state.ts";
 import { FenceClosed, FenceForgotten, FenceHeld, FenceRequested, FenceResumed, type Closure, type FenceEvent } from "./events.ts";
 import type { Guards } from "./guards.ts";
@@ -42,6 +42,10 @@ export function startOf(world: World, node: string, row: FenceRow): number {
 }
 
 export const incarnationOf = (world: World, node: string): number | null => world.get(agents, node)?.row.incarnation ?? null;
+
+/** The singletons of a box that only a switch or a statement proves ended. */
+export const runningOn = (world: World, node: string, incarnation = incarnationOf(world, node)): readonly PlacementRow[] =>
+  world.by(placements, "singleton", boxKey(node, incarnation ?? -1)).flatMap(({ row }) => (row.whenCutOff === "run" ? row : []));
 
 /** Its agent's; a member's own only if it has none. */
 export function contactOf(world: World, node: string) {
@@ -83,7 +87,8 @@ function needsProof(world: World, node: string): boolean {
 function closureOf(world: World, node: string, row: FenceRow): typeof Closure.Type | null {
   const { state, cause, incarnation } = row;
   if (isInherited(world, row.requested.index)) return "recovered";
-  if (state === "proven" && incarnation !== null && world.countBy(placements, "movable", boxKey(node, incarnation)) > 0)
+  const outlasting = row.proof?.by === "lease" ? runningOn(world, node, incarnation).length : 0;
+  if (state === "proven" && incarnation !== null && world.countBy(placements, "movable", boxKey(node, incarnation)) > outlasting)
     return null;
   if (incarnation !== incarnationOf(world, node) || hasNewMachine(world, node, row)) return "replaced";
   const isPending = pendingStates.includes(state);

@@ -2,6 +2,7 @@
 import { agents, isGone } from "../agent/state.ts";
 import { declaredLevels, fencings, levelsOf } from "../fencing/state.ts";
 import type { World } from "../kernel/world.ts";
+import { isTiedByData } from "../placement/decide.ts";
 import { endsByFence, placements, type PlacementRow } from "../placement/state.ts";
 import { hasLeft, poolOfNode, progressOf, strandedProgress } from "./progress.ts";
 import { contactOf, incarnationOf, startOf } from "./review.ts";
@@ -78,11 +79,18 @@ function isOpen(world: World, node: string): boolean {
 const exclusiveOn = (world: World, node: string): readonly PlacementRow[] =>
   world.by(placements, "exclusive", node).map(({ row }) => row);
 
-/** Singletons that the cluster frees by no fence of its own: those of an earlier box, and those that stay on a box that was given up. */
+/**
+ * Singletons that the cluster frees by no fence of its own: those of an earlier box, those that stay on a box that was given up, and
+ * those that have outlasted a proof by the lease and could run elsewhere.
+ */
 function strandedOn(world: World, node: string): readonly PlacementRow[] {
   const agent = world.get(agents, node)?.row;
-  return exclusiveOn(world, node).filter(
-    ({ singleton, incarnation, stay }) =>
-      singleton === true && (agent?.incarnation !== incarnation || (stay === true && isGone(agent))),
-  );
+  const fence = world.get(fences, node)?.row;
+  const isByLease = fence?.state === "proven" && fence.proof?.by === "lease";
+  return exclusiveOn(world, node).filter((row) => {
+    if (row.singleton !== true) return false;
+    if (agent?.incarnation !== row.incarnation) return true;
+    if (row.whenCutOff === "run") return isByLease && (isGone(agent) || !isTiedByData(world, row));
+    return row.stay === true && isGone(agent);
+  });
 }

@@ -5,10 +5,11 @@ import { levelsOf } from "../fencing/state.ts";
 import { currentGeneration } from "../generation/state.ts";
 import { reject, type Command, type Decide, type Decision } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
+import { isTiedByData } from "../placement/decide.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { Guards } from "./guards.ts";
-import { contactOf, incarnationOf, interruption, memberContactOf, review, startOf } from "./review.ts";
+import { contactOf, incarnationOf, interruption, memberContactOf, review, runningOn, startOf } from "./review.ts";
 import { fences, type FenceRow } from "./state.ts";
 import { leaseProofMs, readingsApartMs, retryMs } from "./times.ts";
 
@@ -31,7 +32,7 @@ export const stepRules = [
     if (level === undefined) return { events: [events.FenceUnproven.of(id, { notBefore: at + retryMs(row.rounds) })] };
     const started = events.FenceLevelStarted.of(id, { step, position: row.position, level: level.type });
     if (level.type !== "lease") return { events: [started], answer: { step, power: level } satisfies Step };
-    const waitMs = row.cause === "healing" ? "a lease does not show that its machine is off" : leaseWaitOf(world, id, level);
+    const waitMs = leaseObstacle(world, id, row) ?? leaseWaitOf(world, id, level);
     return typeof waitMs === "number"
       ? { events: [started], answer: { step, waitMs } satisfies Step }
       : { events: [started, events.FenceLevelFailed.of(id, { level: "lease", evidence: waitMs })] };
@@ -69,6 +70,14 @@ export const stepRules = [
     })),
   ),
 ];
+
+/** A proof by the lease would end the search, so later switches get one round first. No more: other singletons wait for the lease. */
+function leaseObstacle(world: World, node: string, { cause, rounds, position }: FenceRow): string | null {
+  if (cause === "healing") return "a lease does not show that its machine is off";
+  const hasLaterSwitch = levelsOf(world, node).some(({ type }, at) => at > position && type !== "lease");
+  const waiting = rounds === 0 && hasLaterSwitch ? runningOn(world, node).find((row) => !isTiedByData(world, row)) : undefined;
+  return waiting === undefined ? null : `${waiting.workload}.${waiting.slot} runs on without a lease, so the switches go first`;
+}
 
 /** How long the node must be without a lease, or why that would prove nothing. */
 export function leaseWaitOf(world: World, node: string, { by }: LeaseLevel): number | string {

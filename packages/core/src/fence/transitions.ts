@@ -19,7 +19,8 @@ export const fenceTransitions: Readonly<
   FenceReadOff: inLevel,
   FenceLevelFailed: inLevel,
   FenceUnproven: { from: pendingStates, to: "unproven" },
-  FenceProven: { from: [...pendingStates, "cancelled"], to: "proven" },
+  // From level 6 on a statement can follow a proof by the lease.
+  FenceProven: { from: [...pendingStates, "cancelled", "proven"], to: "proven" },
   FenceCancelled: { from: pendingStates, to: "cancelled" },
   FenceClosed: { from: [...pendingStates, "proven", "cancelled"], to: "closed" },
   FenceForgotten: { from: fenceStates, to: "closed" },

@@ -5,7 +5,7 @@ import { isNewer } from "../kernel/view.ts";
 import type { World } from "../kernel/world.ts";
 import { VolumeReleased, VolumeUsed } from "../volume/events.ts";
 import { volumesOf } from "../volume/state.ts";
-import { isShared } from "../workload-spec/storage.ts";
+import { isTiedToNode } from "../workload-spec/lease.ts";
 import { templateAt, workloads } from "../workload/state.ts";
 import { MovePlacement, ReportPlacement } from "./commands.ts";
 import { PlacementMoveRequested, PlacementReported } from "./events.ts";
@@ -37,10 +37,8 @@ export const placementRules = [
 export const isMovable = (world: World, row: PlacementRow): boolean =>
   row.workloadType === "service" && row.stay !== true && templateOf(world, row)?.volumes.length === 0;
 
-/** It has a volume that is neither shared nor replicated, so no other node could run it. */
 export const isTiedByData = (world: World, row: PlacementRow): boolean =>
-  row.exclusive === true &&
-  templateOf(world, row)?.volumes.some(({ driver, replication }) => !isShared(driver) && replication === undefined) === true;
+  row.exclusive === true && isTiedToNode(templateOf(world, row) ?? { volumes: [] });
 
 function speaksFor(world: World, actor: Identity, { node, incarnation }: PlacementRow): boolean {
   const agent = world.get(agents, node)?.row;

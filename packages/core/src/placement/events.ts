@@ -31,6 +31,8 @@ export const PlacementMade = defineEvent({
     exclusive: optional(Schema.Literal(true)),
     singleton: optional(Schema.Literal(true)),
     stay: optional(Schema.Literal(true)),
+    /** Of a singleton, from level 6 on. `run`: it outlasts its node's lease. */
+    whenCutOff: optional(Schema.Literals(["stop", "run"])),
     /** The feature level that an agent needs for its template. Default 3. */
     level: optional(Index),
     /** How many placements of the instance were refused in a row before it. */

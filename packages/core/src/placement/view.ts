@@ -7,7 +7,7 @@ import type { PlacementRow } from "./state.ts";
 
 export const placementView: NounView<PlacementRow> = {
   to: { index: "view" },
-  needs: (row) => (row.ended !== null ? 0 : row.secretsChanged === undefined ? (row.level ?? 0) : 4),
+  needs: (row) => (row.ended !== null ? 0 : Math.max(row.level ?? 0, row.secretsChanged === undefined ? 0 : 4)),
   render: (row, _level, world): PlacementView | undefined => {
     if (world.get(agents, row.node)?.row.incarnation !== row.incarnation) return undefined;
     const { workload, slot, run, reservation, generation = 1, dueAt = null, tenant = null, vlan = null } = row;
@@ -28,7 +28,10 @@ export const placementView: NounView<PlacementRow> = {
       tenant,
       vlan,
       reservation,
-      template: row.singleton === true ? { ...template, singleton: true } : template,
+      template:
+        row.singleton === true
+          ? { ...template, singleton: true, ...(row.whenCutOff === "run" && { whenCutOff: "run" }) }
+          : template,
     };
   },
   receipt: ReportPlacement.type,

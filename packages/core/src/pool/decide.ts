@@ -1,3 +1,4 @@
+import { theCluster } from "../cluster/state.ts";
 import { isSameJson } from "../kernel/canonical-json.ts";
 import { reject } from "../kernel/command.ts";
 import { RemovePool, SetPool } from "./commands.ts";
@@ -7,7 +8,10 @@ import { pools } from "./state.ts";
 const poolsMax = 100;
 
 export const poolRules = [
-  SetPool.decidedBy((world, { id, pool }) => {
+  SetPool.decidedBy((world, { id, pool: { whenCutOff = "auto", ...rules } }) => {
+    if (whenCutOff !== "auto" && (theCluster(world)?.row.featureLevel ?? 1) < 6)
+      return reject("feature_level", "when_cut_off needs feature level 6", "see: aether cluster upgrade --help");
+    const pool = whenCutOff === "auto" ? rules : { ...rules, whenCutOff };
     const row = world.get(pools, id)?.row;
     if (row === undefined && world.count(pools) >= poolsMax)
       return reject("too_large", `a cluster has at most ${poolsMax} pools`, "remove one first; see: aether pool list");

@@ -24,6 +24,8 @@ export const Pool = Schema.Struct({
   /** While at least so many nodes, and more than this share, are silent, none is fenced. */
   fenceGuardNodes: between(1, 100_000),
   fenceGuardPercent: between(0, 100),
+  /** What singletons that could move do without a lease, unless their template says. Left out: "auto". Level 6. */
+  whenCutOff: Schema.optionalKey(Schema.Literals(["auto", "stop", "run"])),
 });
 export type Pool = typeof Pool.Type;
 

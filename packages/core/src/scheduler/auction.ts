@@ -7,6 +7,7 @@ import { bidVersion, plus, type Reservation } from "../bid/protocol.ts";
 import { scoreOf } from "../bid/score.ts";
 import { theCluster } from "../cluster/state.ts";
 import { currentGeneration } from "../generation/state.ts";
+import { cutOffChooser } from "../placement/cut-off.ts";
 import { PlacementMade } from "../placement/events.ts";
 import { placementId, type Placement } from "../placement/state.ts";
 import type { Pool } from "../pool/events.ts";
@@ -45,6 +46,7 @@ export class WorkloadAuction {
   readonly #order: (a: Bid, b: Bid) => number;
   readonly #field: Field;
   readonly #selection: Selection;
+  readonly #whenCutOff: ReturnType<typeof cutOffChooser>;
 
   constructor(batch: Batch, workload: Workload, instances: readonly Instance[], selection: Selection) {
     const { spec } = workload.row;
@@ -59,6 +61,7 @@ export class WorkloadAuction {
       instances.flatMap(({ active }) => active[0] ?? []),
     );
     this.#selection = selection;
+    this.#whenCutOff = cutOffChooser(batch.world, workload);
     this.#order = bidOrder(workload.id);
     const likeness = JSON.stringify([spec.constraints, this.#needs]);
     this.#field = batch.sharedField(selection, likeness, () => this.#fieldOf(selection, this.#needs));
@@ -189,7 +192,7 @@ export class WorkloadAuction {
     // An older member would not tell the node that the job needs its lease.
     const singleton =
       (theCluster(this.#batch.world)?.row.featureLevel ?? 1) < 6 ? this.#spec.template.singleton : isSingleton(this.#spec);
-    const lost = this.#lostOf(vacancy);
+    const [lost, whenCutOff] = [this.#lostOf(vacancy), this.#whenCutOff(node)];
     if (lost !== undefined) this.#batch.stop(lost, { reason: "replaced" });
     for (const event of claimEvents(this.#batch.world, this.#claimantOf(vacancy), node)) this.#batch.add(event);
     this.#batch.add(
@@ -206,6 +209,7 @@ export class WorkloadAuction {
         ...(this.#ports.length > 0 && { ports: this.#ports }),
         ...((singleton || isExclusive(this.#spec)) && { exclusive: true }),
         ...(singleton && { singleton }),
+        ...(whenCutOff !== undefined && { whenCutOff }),
         ...(this.#spec.template.stay === true && { stay: true }),
         ...(levelOfTemplate(this.#spec.template) > 3 && { level: levelOfTemplate(this.#spec.template) }),
         ...(refusals > 0 && { refusals }),

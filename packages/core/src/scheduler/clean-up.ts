@@ -1,6 +1,6 @@
 /** Removes the rows that a workload needs no longer, and at last its own. */
 import { agents } from "../agent/state.ts";
-import { fences, isProven } from "../fence/state.ts";
+import { fences } from "../fence/state.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { PlacementAbandoned, PlacementFenced, PlacementForgotten } from "../placement/events.ts";
@@ -49,14 +49,14 @@ export function cleanUp(
 
 /** Without a receipt. Giving up a box does not prove that its singletons have ended. */
 function endOf(world: World, { id, row }: Placement): DomainEvent | null {
-  if (endsByFence(row) && isProven(world, row.node, row.incarnation)) {
+  const isProvenOver = isProvenFor(world, row.node, row.incarnation, row.whenCutOff === "run" || row.stay);
+  if (endsByFence(row) && isProvenOver) {
     // The end of a lease ends only singletons. The others are given up, and may run until their node hears of that.
     const hasEnded = row.singleton === true || world.get(fences, row.node)?.row.proof?.by !== "lease";
     return (hasEnded ? PlacementFenced : PlacementAbandoned).of(id, {});
   }
   if (presenceOf(world, row) !== "gone") return null;
   const agent = world.get(agents, row.node)?.row;
-  const isOver =
-    (agent?.incarnation === row.incarnation && agent.vacated) || isProvenFor(world, row.node, row.incarnation, row.stay);
+  const isOver = (agent?.incarnation === row.incarnation && agent.vacated) || isProvenOver;
   return isOver || row.singleton !== true || row.workloadType === "daemon" ? PlacementAbandoned.of(id, {}) : null;
 }

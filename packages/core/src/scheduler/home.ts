@@ -17,5 +17,5 @@ export function homeOf(world: World, spec: WorkloadSpec, placements: readonly Pl
 }
 
 /** The end of a lease proves nothing of an instance that needs none. */
-export const isProvenFor = (world: World, node: string, incarnation: number, stay: true | undefined): boolean =>
-  isProven(world, node, incarnation) && (stay !== true || world.get(fences, node)?.row.proof?.by !== "lease");
+export const isProvenFor = (world: World, node: string, incarnation: number, needsNoLease: true | undefined): boolean =>
+  isProven(world, node, incarnation) && (needsNoLease !== true || world.get(fences, node)?.row.proof?.by !== "lease");

@@ -4,6 +4,7 @@ import { auctions } from "../auction/state.ts";
 import { generations, isSettled } from "../generation/state.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
+import { cutOffChooser, isChoiceOutdated } from "../placement/cut-off.ts";
 import { PlacementRestartOrdered, PlacementRetired, PlacementStopOrdered, type StopReason } from "../placement/events.ts";
 import type { Placement } from "../placement/state.ts";
 import { mustStopForRestore } from "../volume-job/state.ts";
@@ -102,6 +103,7 @@ class Planner {
   #surge: number;
   /** The instances that are ready, without those that this plan takes down. */
   #serving: number;
+  #whenCutOff: ReturnType<typeof cutOffChooser> | undefined;
 
   constructor(world: World, workload: Workload, instances: readonly Instance[], now: number) {
     [this.#world, this.#workload, this.#now] = [world, workload, now];
@@ -135,7 +137,7 @@ class Planner {
 
     const { spec, revision, run } = this.#workload.row;
     const isBehind = current.row.run !== run;
-    if (isBehind && current.row.revision !== revision) {
+    if (isBehind && (current.row.revision !== revision || this.#hasOutdatedChoice(current))) {
       if (this.#mayTakeDown(current)) this.#stop(current, "updated", this.takeDowns);
     } else if (isBehind && this.#startsSuccessorFirst(current)) {
       if (older.length === 0) this.#open(instance);
@@ -175,6 +177,11 @@ class Planner {
     return this.#down.every(({ slot }) =>
       volumesOf(this.#world, id, slot, spec.template.volumes).some(({ row }) => !isShared(row.driver) && row.node === node),
     );
+  }
+
+  /** A placement keeps what it does when it is cut off, so a restart that is to change that makes a new one. */
+  #hasOutdatedChoice({ row }: Placement): boolean {
+    return isChoiceOutdated(row, (this.#whenCutOff ??= cutOffChooser(this.#world, this.#workload)));
   }
 
   #mayTakeDown(placement: Placement): boolean {

@@ -30,6 +30,9 @@ export const InstanceShown = named(
     exit: Schema.NullOr(Exit),
     message: Text,
     unenforced: Schema.Array(Text),
+    /** Of a singleton that has not ended: what it does without members, and what it would do after a restart if that differs. */
+    whenCutOff: Schema.optionalKey(Schema.Literals(["stop", "run"])),
+    whenCutOffAfterRestart: Schema.optionalKey(Schema.Literals(["stop", "run"])),
     auction: Text,
     placedAt: Count,
     /** When its state last changed. */

@@ -4,6 +4,7 @@ import { Tallies, tallyText } from "../auction/reasons.ts";
 import { auctions } from "../auction/state.ts";
 import { progressOf } from "../fence/progress.ts";
 import type { World } from "../kernel/world.ts";
+import { cutOffChooser, isChoiceOutdated, stopsWhenCutOff } from "../placement/cut-off.ts";
 import type { StopReason } from "../placement/events.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
 import { volumes } from "../volume/state.ts";
@@ -19,13 +20,13 @@ export const retryMs = 15_000;
 
 export function showWorkload(world: World, workload: Workload, now: number): WorkloadShown {
   const plan = planOf(world, workload, now);
-  const current = new Set(currentOf(plan));
+  const [current, choose] = [new Set(currentOf(plan)), cutOffChooser(world, workload)];
   const earlier = plan.instances.flatMap(({ placements }) => placements.filter((each) => !current.has(each)));
   return {
     ...summaryOf(world, workload, now, plan),
     version: workload.version,
     spec: workload.row.spec,
-    instances: Array.from(current, (each) => showInstance(world, each)),
+    instances: Array.from(current, (each) => ({ ...showInstance(world, each), ...showCutOff(each.row, choose) })),
     earlier: earlier.toSorted((a, b) => b.row.since - a.row.since).map((each) => showInstance(world, each)),
     volumes: world.by(volumes, "workload", workload.id).map(({ id, row: { node, driver, sizeBytes, wanted } }) => ({
       id,
@@ -35,6 +36,12 @@ export function showWorkload(world: World, workload: Workload, now: number): Wor
       deleting: wanted === "deleted",
     })),
   };
+}
+
+function showCutOff(row: PlacementRow, choose: ReturnType<typeof cutOffChooser>): Partial<InstanceShown> {
+  if (row.singleton !== true || row.ended !== null) return {};
+  const [now, other] = stopsWhenCutOff(row) ? (["stop", "run"] as const) : (["run", "stop"] as const);
+  return { whenCutOff: now, ...(isChoiceOutdated(row, choose) && { whenCutOffAfterRestart: other }) };
 }
 
 export function summaryOf(world: World, workload: Workload, now: number, plan = planOf(world, workload, now)): WorkloadSummary {

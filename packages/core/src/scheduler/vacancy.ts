@@ -151,7 +151,8 @@ function awayFromHome(instance: string, node: string, why: string): Obstacle {
 /** After a recovery a node may run a placement of which the cluster has no row. */
 const strayNode = (world: World, instance: string, stay: true | undefined): string | undefined =>
   world.by(agents, "has", "strays").find(({ id, row }) => {
-    if (isProvenFor(world, id, row.incarnation, stay)) return false;
+    // With the row, the choice is lost whether it runs on. An older agent stops it.
+    if (isProvenFor(world, id, row.incarnation, (row.report?.state.level ?? 0) >= 6 || stay)) return false;
     const strays = row.report?.state.strays ?? [];
     return strays.length >= straysMax || strays.some((thing) => thing.startsWith(`placement/${instance}.`));
   })?.id;

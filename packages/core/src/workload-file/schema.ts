@@ -76,7 +76,13 @@ export const runKeys = {
   schedule: key(is.schedule, '"30 2 * * *"', "it runs once", "When a job runs: see [schedules](#schedules)."),
   time_zone: key(is.textOf(64), '"Europe/Berlin"', "UTC", "The schedule's time zone, by its IANA name."),
   timeout: key(is.duration(1_000, 14 * 86_400_000), '"30m"', "none", "A job's run is then stopped, and has failed."),
-  singleton: key(is.truth, "true", "`false`", "Never placed twice. Its agent stops it when it is cut off."),
+  singleton: key(is.truth, "true", "`false`", "Never runs twice at a time."),
+  when_cut_off: key(
+    choice("stop", "run"),
+    '"run"',
+    "as the pool says",
+    "What a singleton does [without members](fencing.md#stop-or-run-on).",
+  ),
   stay: key(is.truth, "true", "`false`", "Never moves, and runs without members: see [edge sites](edge-sites.md)."),
   uses: key(
     is.names(Name, 32),

@@ -1,8 +1,17 @@
 import { isReader, isShared } from "./storage.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
 
-/** It must end when its node's lease does. An instance that stays is never started elsewhere, so it may run on. */
-export const needsLease = ({ singleton, stay }: Pick<Template, "singleton" | "stay">): boolean => singleton && stay !== true;
+export type WhenCutOff = NonNullable<Template["whenCutOff"]>;
+
+type LeaseKeys = Pick<Template, "singleton" | "stay" | "whenCutOff">;
+
+/** It must end when its node's lease does. One that stays, or runs on, is not started elsewhere because a lease has ended. */
+export const needsLease = ({ singleton, stay, whenCutOff }: LeaseKeys): boolean =>
+  singleton && stay !== true && whenCutOff !== "run";
+
+/** It has a volume that is neither shared nor replicated, so no other node could run it. */
+export const isTiedToNode = ({ volumes }: Pick<Template, "volumes">): boolean =>
+  volumes.some(({ driver, replication }) => !isShared(driver) && replication === undefined);
 
 /** A job that promises one run for each due time, or for each release. */
 export const runsOnce = ({ schedule, before }: WorkloadSpec): boolean => (schedule ?? before) !== undefined;

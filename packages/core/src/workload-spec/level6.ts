@@ -13,6 +13,7 @@ const templateKeys: Keys<Template> = {
   "${ports:…}, ${volumes:…}, ${instance:…} or ${services:…}": ({ references }) => references !== undefined,
   "[readiness]": ({ readiness }) => readiness !== undefined,
   "a check with headers": ({ health }) => health?.headers !== undefined,
+  when_cut_off: ({ whenCutOff }) => whenCutOff !== undefined,
   timeout: ({ timeoutMs }) => timeoutMs !== undefined,
   "ports.service": ({ ports }) => ports.some(({ service }) => service !== undefined),
 };

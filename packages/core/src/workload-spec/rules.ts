@@ -2,7 +2,7 @@
 import { parseSecretReference } from "../config/references.ts";
 import { backupFaults } from "./backup-rules.ts";
 import { checkFaults, checksOf } from "./checks.ts";
-import { needsLease } from "./lease.ts";
+import { isSingleton, needsLease } from "./lease.ts";
 import { needsOf, portKey } from "./needs.ts";
 import { cronFault, isTimeZone } from "./schedule.ts";
 import { specBytesMax, type Template, type WorkloadSpec } from "./spec.ts";
@@ -41,6 +41,7 @@ export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
   const ofTemplate = rules.flatMap((rule) => [...rule(spec.template)]);
   return [
     ...typeFaults(spec),
+    ...cutOffFaults(spec),
     ...backupFaults(spec),
     ...volumeFaults(spec),
     ...ofTemplate.map(({ path, message, hint }) => fault(["template", ...path], message, hint)),
@@ -66,6 +67,14 @@ function* typeFaults({ type, schedule, template, onSecretChange }: WorkloadSpec)
     yield fault(["schedule", "timeZone"], "the time zone is not known", 'write an IANA name, such as "Europe/Berlin"');
   const wrong = cronFault(schedule.cron);
   if (wrong !== undefined) yield { path: ["schedule"], ...wrong };
+}
+
+function* cutOffFaults(spec: WorkloadSpec): Faults {
+  if (spec.template.whenCutOff === undefined) return;
+  const path = ["template", "whenCutOff"];
+  if (spec.template.stay === true) yield fault(path, "a workload that stays always runs on", "leave when_cut_off out");
+  else if (!isSingleton(spec))
+    yield fault(path, "only a singleton can stop when it is cut off", "write singleton = true, or leave when_cut_off out");
 }
 
 function* kindFaults({ kind, command, user, artifact, image, mounts, vm }: Template): Faults {

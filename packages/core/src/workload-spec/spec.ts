@@ -145,8 +145,10 @@ export const Template = Schema.Struct({
     signal: Schema.Literals(["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGKILL"]),
     graceMs: between(0, 3_600_000),
   }),
-  /** No instance runs twice at a time. It runs only under its node's lease. */
+  /** No instance runs twice at a time. */
   singleton: Schema.Boolean,
+  /** Whether a singleton ends with its node's lease. Without it the leader chooses, and names "run" in the node's view. Level 6. */
+  whenCutOff: optional(Schema.Literals(["stop", "run"])),
   /** An instance never moves, and needs no lease. */
   stay: optional(Schema.Literal(true)),
   vm: optional(Machine),

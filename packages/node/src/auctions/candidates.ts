@@ -2,7 +2,7 @@
 import { agents } from "@aether/core/agent/state";
 import type { Selection } from "@aether/core/auction/commands";
 import { Tallies } from "@aether/core/auction/reasons";
-import { isProven } from "@aether/core/fence/state";
+import { fences, isProven } from "@aether/core/fence/state";
 import type { World } from "@aether/core/kernel/world";
 import { placements } from "@aether/core/placement/state";
 import { rulesOf } from "@aether/core/pool/state";
@@ -29,7 +29,7 @@ export class Candidates {
   /** Reads the agent's row again. True when that matters to workloads. */
   refresh(name: string): boolean {
     const [row, candidate] = [this.#world.get(agents, name)?.row, candidateOf(this.#world, name)];
-    const proven = row && isProven(this.#world, name, row.incarnation);
+    const proven = row && isProven(this.#world, name, row.incarnation) && this.#world.get(fences, name)?.row.proof?.by;
     const facts = row && JSON.stringify([candidate, proven, row.contact, row.left, row.handover, row.report?.state.strays]);
     if (facts === this.#seen.get(name)) return false;
     if (facts === undefined) this.#seen.delete(name);

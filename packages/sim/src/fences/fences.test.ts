@@ -8,9 +8,9 @@ const ofFences = [
   ["switch.unreachable", "switch.lagging", "switch.ignored", "switch.late", "switch.falseOff"],
   ["leaders.atFenceRequested", "leaders.atFenceLevelStarted", "leaders.atFencePowerOffOrdered"],
   ["FenceProven.redfish", "FenceProven.lease", "FenceProven.operator", "FenceUnproven", "FenceCancelled"],
-  ["FenceHeld.lock", "FenceHeld.pool", "FenceClosed.returned"],
+  ["FenceHeld.lock", "FenceHeld.pool", "FenceClosed.returned", "outlastedProofs"],
 ].flat();
-const ofWorkloads = ["deadmanKills", "PlacementFenced", "movedSingletons"];
+const ofWorkloads = ["deadmanKills", "runsOn", "PlacementFenced", "movedSingletons"];
 
 describe("runs with fences", { timeout: 600_000 }, () => {
   it("break no rule, and meet the situations that the rules are about", async () => {

@@ -75,7 +75,9 @@ export class FenceOperator {
       const wasReplaced = placed(rows, { node: id, ended: null }).some(({ incarnation }) => incarnation !== row.incarnation);
       const isDown = this.#machineOf(id)?.box.process?.paused !== false;
       if (!wasReplaced && !isPending(id) && !(isDown && strandedOn(rows, id).length > 0)) return [];
-      const isBlocked = this.#stateOf(id) === "cancelled" || holdsOf(rows, id).length > 0 || !this.#canProve(id);
+      // What is left after a proof has outlasted the lease.
+      const isBlocked =
+        ["cancelled", "proven"].includes(this.#stateOf(id)) || holdsOf(rows, id).length > 0 || !this.#canProve(id);
       if (wasReplaced || (isBlocked && row.contact === "lost")) this.#confirm(id);
       else if (isBlocked && (row.vacated || !isSilent(row)) && rows.get(fences, id)?.row.cause === "operator")
         cluster.order(CancelFence.of(id, because));

@@ -57,7 +57,9 @@ export class FenceRules {
   }
 
   #proven(node: string, by: string): void {
-    const [singletons, boot] = [this.#machineOf(node)?.programs.singletons ?? [], this.#boots.get(node)];
+    const [programs, boot] = [this.#machineOf(node)?.programs, this.#boots.get(node)];
+    const singletons = (by === "lease" ? programs?.leased : programs?.singletons) ?? [];
+    if (by === "lease" && programs?.singletons.length !== 0) this.#scene.count("outlastedProofs");
     hold(singletons.length === 0, "a proof is true", () => `${node} is proven by ${by}, and has ${idsOf(singletons)}`);
     const wasOff = boot === undefined || boot !== this.#poweredBoot(node);
     hold(by !== "redfish" || wasOff, "a proof is true", () => `${node} has had power all the time`);

@@ -32,18 +32,18 @@ export class Deadman {
 
   #expire(): void {
     const [box, until] = [this.#box, this.leaseUntil];
-    if (this.#programs.singletons.length === 0) return;
+    if (this.#programs.leased.length === 0) return;
     const { cluster } = this.#scene;
     const couldAct = box.process?.paused === false && cluster.world.now > box.actsSince + stopMs;
     cluster.observe(() => hold(!couldAct, "a singleton ends with its lease", () => `${box.label} leaves it to the deadman`));
     if (!this.isStuck) {
       this.#scene.count("deadmanKills");
-      for (const { id } of this.#programs.singletons) this.ended.add(id);
-      return this.#programs.killSingletons();
+      for (const { id } of this.#programs.leased) this.ended.add(id);
+      return this.#programs.killLeased();
     }
     if (this.#watchdog === undefined) return;
     box.at(box.now() + this.#watchdog.timeoutMs, () => {
-      if (this.leaseUntil !== until || this.#programs.singletons.length === 0) return;
+      if (this.leaseUntil !== until || this.#programs.leased.length === 0) return;
       this.#scene.count("watchdogResets");
       box.tell("is reset by its watchdog");
       box.powerOff();

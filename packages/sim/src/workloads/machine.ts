@@ -13,7 +13,7 @@ import { volumeIdsOf } from "@aether/node/agent/work/view";
 import type { Box, BoxWork, WorkHost } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";
 import { Deadman, type Watchdog } from "./deadman.ts";
-import { Programs } from "./programs.ts";
+import { isLeased, Programs } from "./programs.ts";
 import { hasProgram, offerOf } from "./specs.ts";
 
 /** The one that has the name now. */
@@ -46,7 +46,7 @@ export class Machine {
     const [{ write }, { deadman, watchdog }] = [host, this];
     const runtime = this.programs.runtimeFor(host, (task) => {
       // The deadman's gate: the agent may have hung since it looked at its lease.
-      if (task.template.singleton && deadman.leaseUntil <= host.clock.now()) throw new Uncovered("the lease has run out");
+      if (isLeased(task) && deadman.leaseUntil <= host.clock.now()) throw new Uncovered("the lease has run out");
       deadman.ended.delete(task.id);
       beforeStart(task);
     });

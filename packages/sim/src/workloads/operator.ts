@@ -43,7 +43,13 @@ export function operate(scene: Scene, { ordersPerS, preemption, biddersMax }: Wo
     (name) => draw.pick([StopWorkload.of(name, {}), RemoveWorkload.of(name, {}), purge(name)]),
   ];
   const send = (commands: Command | readonly Command[]): void => [commands].flat().forEach((command) => cluster.order(command));
-  insist(cluster, SetPool.of("default", { pool: { ...defaultPool, ...cluster.plan.fences?.pool, preemption, biddersMax } }));
+  const cutOff = cluster.stream("workloads/cut-off");
+  const setPool = () => {
+    const whenCutOff = cutOff.pick(["auto", "stop", "stop", "run"] as const);
+    return SetPool.of("default", { pool: { ...defaultPool, ...cluster.plan.fences?.pool, preemption, biddersMax, whenCutOff } });
+  };
+  insist(cluster, setPool());
+  scene.repeat("choices", 0.05, () => cluster.order(setPool()));
   if (scene.plan.jitter !== undefined)
     return scene.beforeEnd(15_000, () =>
       insist(cluster, DeclareWorkload.of("db", { spec: singletonOnEach(scene.plan.boxes, draw) })),

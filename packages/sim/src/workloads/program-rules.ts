@@ -23,6 +23,10 @@ export class ProgramRules {
   committed(event: WorkEvent): void {
     const { id } = event;
     if (event.type === "PlacementFenced" || event.type === "PlacementAbandoned") this.#fenced.add(id);
+    if (event.type === "PlacementFenced") {
+      const runs = this.#machines.some(({ programs }) => programs.singletons.some((task) => task.id === id));
+      hold(!runs, "a proof is true", () => `${id} is fenced, and runs`);
+    }
     if (event.type !== "PlacementReported") return;
     const { phase } = event.state;
     this.#scene.count(`phase.${phase}`);
@@ -37,8 +41,9 @@ export class ProgramRules {
   checkLeases(): void {
     for (const machine of this.#machines) {
       if (machine.box.jobs.mayRunSingletons || machine.box.kernel.paused || machine.deadman.isStuck) continue;
-      const { singletons } = machine.programs;
-      hold(singletons.length === 0, "a singleton ends with its lease", () => `${machine.box.label} runs ${idsOf(singletons)}`);
+      const { singletons, leased } = machine.programs;
+      hold(leased.length === 0, "a singleton ends with its lease", () => `${machine.box.label} runs ${idsOf(leased)}`);
+      if (singletons.length > 0) this.#scene.count("runsOn");
     }
   }
 

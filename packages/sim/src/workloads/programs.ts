@@ -14,6 +14,8 @@ export interface Program {
   signalled: boolean;
 }
 
+export const isLeased = ({ template }: Task): boolean => template.singleton && template.whenCutOff !== "run";
+
 const exitOf = (code: number): Exit => ({ code, signal: code === 137 ? "SIGKILL" : null, oom: false });
 
 export class Programs {
@@ -37,8 +39,13 @@ export class Programs {
     return this.running.filter(({ template }) => template.singleton);
   }
 
-  killSingletons(): void {
-    for (const program of this.latest.values()) if (program.task.template.singleton) this.#end(program, 137);
+  /** Those that must end with the lease. */
+  get leased(): readonly Task[] {
+    return this.running.filter(isLeased);
+  }
+
+  killLeased(): void {
+    for (const program of this.latest.values()) if (isLeased(program.task)) this.#end(program, 137);
   }
 
   runtimeFor({ clock }: WorkHost, beforeStart: (task: Task) => void): Runtime {
@@ -67,7 +74,7 @@ export class Programs {
       stop: async ({ id }, graceMs) => {
         const program = this.latest.get(id);
         if (program === undefined || !this.#runs(program)) return;
-        if (!program.signalled && program.task.template.singleton && clock.now() >= this.#box.jobs.leaseUntil)
+        if (!program.signalled && isLeased(program.task) && clock.now() >= this.#box.jobs.leaseUntil)
           this.#scene.count("leaseStops");
         program.signalled = true;
         if (!program.hangs) this.#endIn(this.#draw.around(this.#draw.pick([50, 4_000])), program, 0);

@@ -26,13 +26,16 @@ export const workloadNames = Object.keys(kinds);
 
 export function drawSpec(name: string, draw: Stream): WorkloadSpec {
   const [spec, template] = kinds[name] ?? [];
+  const replicas = 1 + draw.below(3);
   return specOf(
-    { replicas: 1 + draw.below(3), maxUnavailable: draw.pick([1, 1, 2]), ...spec },
+    { replicas, maxUnavailable: draw.pick([1, 1, 2]), ...spec },
     {
       resources: { cpuMillis: 100, memoryBytes: draw.pick([0.5, 1, 1, 2]) * GiB, diskBytes: 0 },
       restart: { when: "on-failure", attempts: null, delayMs: 500, delayMaxMs: 4_000 },
       stop: { signal: "SIGTERM", graceMs: 8_000 },
       ...template,
+      ...(name === "lock" && replicas > 1 && { whenCutOff: replicas === 2 ? "run" : "stop" }),
+      ...(name === "store" && replicas > 1 && { singleton: true }),
     },
   );
 }

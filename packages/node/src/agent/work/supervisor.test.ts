@@ -39,6 +39,33 @@ describe("a singleton that stays", () => {
   });
 });
 
+describe("a singleton that runs on", () => {
+  beforeEach(() => node.show(placed({ singleton: true, whenCutOff: "run", restart }), { leaseUntil: leaseMs }));
+
+  it("outlasts its lease, and comes back after a crash, also under the next agent", async () => {
+    await pass(10 * leaseMs);
+    expect([node.runs(), node.starts.length]).toEqual([true, 1]);
+    for (const restartAgent of [works, () => node.restartAgent()]) {
+      await restartAgent();
+      node.exit(1);
+      await pass(3_000);
+    }
+    expect([node.runs(), node.starts.length]).toEqual([true, 3]);
+  });
+
+  it.each([
+    ["a boot", "second"],
+    ["the kill of a local node", "first"],
+  ])("waits for a lease after %s, which may have been its fence", async (_after, boot) => {
+    node.seen.clear();
+    await node.restartAgent(boot);
+    await pass(60_000);
+    expect([node.runs(), node.report()?.message]).toEqual([false, "it waits for the node's lease"]);
+    await node.show(undefined, { leaseUntil: Date.now() + leaseMs });
+    expect(node.runs()).toBe(true);
+  });
+});
+
 describe("a job's timeout", () => {
   const job = (more = {}) => placed({ timeoutMs: 20_000, restart: { ...restart, attempts: 100 }, ...more }, { type: "job" });
   const timedOut = { phase: "failed", message: "it ran into its timeout of 20 s" };

@@ -55,6 +55,7 @@ export class TaskRunner {
   #isDue = false;
   #isClosed = false;
   #isFenced = false;
+  #wasSeenRunning = false;
   #fault = "";
 
   constructor(ports: WorkPorts, node: Supervision, record: TaskRecord) {
@@ -248,6 +249,7 @@ export class TaskRunner {
   #adopt(task: Task, seen: Observation): Promise<void> {
     const { stage, boot, report, startAt, readyAt, cause } = this.#record;
     if (seen.state === "running") {
+      this.#wasSeenRunning = true;
       this.#watch(task, seen.exited);
       this.#fence();
       this.#p.onChange();
@@ -374,6 +376,8 @@ export class TaskRunner {
   }
 
   #awaitsLease({ id, template }: Task): boolean {
+    // One that runs on needs only to know that the node was not switched off, and its placement given away, before this process began.
+    if (template.singleton && template.whenCutOff === "run") return !this.#wasSeenRunning && this.#node.startsUntil(id) === 0;
     return needsLease(template) && this.#node.startsUntil(id) <= this.#p.clock.now();
   }
 

@@ -168,7 +168,7 @@ export class Round {
   }
 
   #declare(node: string, nodes: readonly string[]): Promise<unknown> {
-    const template = { command: ["sh", "-c", writeForever, this.#file], singleton: true };
+    const template = { command: ["sh", "-c", writeForever, this.#file], singleton: true, whenCutOff: "stop" as const };
     const spec = specOf({ constraints: { ...specOf().constraints, nodes } }, template);
     return this.#cluster.submit(DeclareWorkload.of(singletonOf(node), { spec }));
   }
