@@ -49,6 +49,8 @@ async function exercise(guest: Guest, settings: string): Promise<void> {
   assert.match(await guest.run(`wget -qO- ${url}`), /Hello from a container/);
   assert.match(await aether("logs", "container"), /response:200/);
   await aether("exec", "container", "--", "touch", "/tmp/same");
+  // Without root the guest gives a container no cgroup.
+  assert.match(await aether("top", "container"), asUser === "" ? /running +\S+ +[\d.]+ [KM]iB / : /running +- +- /);
 
   await guest.run("kill -9 $(cat agent.pid); sleep 1");
   assert.match(await guest.run(`wget -qO- ${url}`), /Hello from a container/);
