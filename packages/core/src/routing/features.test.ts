@@ -65,7 +65,11 @@ describe("a wildcard host", () => {
 
   it("has its certificate in a secret whose path a person can type", () => {
     routed("a", null, { host: "*.shop.test", tls: "cluster" });
-    for (const command of certificateController.reconcile(bench.world, { sweep: true, changed: new Set(), due: [] }, 0) as Command[])
+    for (const command of certificateController.reconcile(
+      bench.world,
+      { sweep: true, changed: new Set(), due: [] },
+      0,
+    ) as Command[])
       bench.try(command, leader);
     expect(bench.world.get(certificates, "*.shop.test")?.row.secret).toBe("entrances/issued/_.shop.test");
   });
