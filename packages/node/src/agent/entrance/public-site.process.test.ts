@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
+import { connect as connectHttp2 } from "node:http2";
 import { connect, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,7 +15,7 @@ import { noTraffic } from "@aether/core/routing/traffic";
 import { deriveCa } from "../../identity/cluster-ca.ts";
 import { haproxyObstacle } from "./haproxy/haproxy.ts";
 import { curl, isInstalled, runClient } from "./testing/curl.ts";
-import { shopProto, startGrpcInstance } from "./testing/grpc-instance.ts";
+import { callGrpc, shopProto, startGrpcInstance } from "./testing/grpc-instance.ts";
 import { freePort, routingOf, sideOf } from "./testing/instance.ts";
 import { Rig } from "./testing/rig.ts";
 import { Stage } from "./testing/stage.ts";
@@ -80,7 +81,7 @@ for (const proxy of proxyKinds)
       expect(warnings).toEqual([]);
     });
     afterAll(() => site.rig.end());
-    for (const tell of [routeOptions, answers, forwarding, limits, ...(proxy === "haproxy" ? [haproxyAlone] : [builtinAlone])])
+    for (const tell of [routeOptions, answers, forwarding, limits, ...(proxy === "haproxy" ? [haproxyAlone, busyGrpc] : [builtinAlone])])
       tell(site, proxy);
   });
 
@@ -370,6 +371,21 @@ function haproxyAlone(s: Site): void {
     expect(await call("Hang", "{}", ["-cacert", caFile, "-max-time", "2"])).toContain("DeadlineExceeded");
     await expect.poll(() => s.traffic("rpc", "r1")).toMatchObject({ waiting: 0, unanswered: 1 });
     await expect.poll(() => b.hung[0]?.closed).toBe(true);
+  });
+}
+
+function busyGrpc(s: Site): void {
+  it("loses none of many gRPC calls with large answers at once, and counts each failure once", async () => {
+    const a = await startGrpcInstance("a");
+    const side = { ...sideOf("r1", 10_000, a), http2: true } as const;
+    await s.rig.route("busy", routingOf([side], { routes: [{ host: "rpc.test", path: "/" }] }));
+    const session = connectHttp2(`http://127.0.0.1:${s.rig.settings.httpPort}`).on("error", () => undefined);
+    onTestFinished(() => a.kill());
+    const asked = Array.from({ length: 40 }, (_, at) => (at % 2 === 0 ? "0" : "14"));
+    for (let round = 0; round < 5; round++)
+      expect(await Promise.all(asked.map((status) => callGrpc(session, "Break", status)))).toEqual(asked);
+    session.close();
+    await expect.poll(() => s.traffic("busy", "r1")).toMatchObject({ requests: 200, errors: 100, unanswered: 0 });
   });
 }
 

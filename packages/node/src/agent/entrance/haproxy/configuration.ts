@@ -6,7 +6,7 @@ import { latencyBoundsMs } from "@aether/core/routing/counters";
 import { sidesMax, visitorCookie, wholeWeight } from "@aether/core/routing/plan";
 import { challengePath, healthPath, limitAnswers, ownAnswers, retriesMax } from "../own-paths.ts";
 import { cookieAttributes, digestOf } from "../visitors.ts";
-import { grpcHeaderRule, grpcScript, grpcScriptFile } from "./grpc.ts";
+import { grpcHeaderRule, grpcScript, grpcScriptFile, http2ServerOptions } from "./grpc.ts";
 import { backupPrefix, http2Lane, isRequestLane, lanes, lanesOf, type Server } from "./layout.ts";
 import { connectionRules, forwardingRules, optionRules } from "./visitor-rules.ts";
 
@@ -35,7 +35,7 @@ export const latencyMap = latencyBoundsMs.map((bound, at) => `${at === 0 ? "" : 
 /** A server that is added at run time has no defaults, and would keep no idle connection. */
 export const serverOptions = (lane: string, { address, concurrency, role, http2 }: Server): string =>
   address +
-  (http2 && lane === http2Lane ? " proto h2" : "") +
+  (http2 && lane === http2Lane ? http2ServerOptions : "") +
   (isRequestLane(lane) ? ` maxconn ${concurrency} pool-max-conn -1 pool-purge-delay 2s` : "") +
   (role ? roles[role] : "");
 
@@ -58,7 +58,7 @@ export function configurationOf(settings: EntranceSettings, frame: Frame, server
       `backend ${lane}${pool} from ${lane === "t" ? "tcp" : "http"}`,
       // A call whose client has left is cancelled. In HTTP/1 a close may be only half of one.
       ...(lane === http2Lane ? ["  option abortonclose"] : []),
-      ...(lane === http2Lane && frame.http2 === "judged" ? ["  filter lua.grpc"] : []),
+      ...(lane === http2Lane ? [frame.http2 === "judged" ? "  filter lua.grpc" : "  http-reuse safe"] : []),
       ...(byPool.get(pool) ?? []).flatMap(([name, server]) =>
         lanesOf(server).includes(lane) ? [`  server ${name} ${serverOptions(lane, server)}`] : [],
       ),
@@ -141,6 +141,8 @@ const proof = `path,bytes(${challengePath.length}),hex,map(challenges.map)`;
 
 const requestRules = (settings: EntranceSettings, limits = limitsOf(settings)): readonly string[] => [
   ...connectionRules(settings),
+  // Made into text once for each connection.
+  "tcp-request session set-var(sess.client) src,regsub(^::ffff:,)",
   "http-request set-var(txn.size) url,length",
   `acl large_request req.hdrs,length,add(txn.size) gt ${limits.headerBytes}`,
   `acl large_request req.fhdr_cnt() gt ${headerLinesMax}`,

@@ -1,4 +1,4 @@
-/** Counts failed gRPC calls. Their HTTP status is 200; `grpc-status` stands in the header if nothing else was sent, and else in the trailer. */
+/** gRPC in HAProxy. A failed call has the HTTP status 200; `grpc-status` stands in the header if nothing else was sent, else in the trailer. */
 
 /**
  * UNKNOWN, DEADLINE_EXCEEDED, UNIMPLEMENTED, INTERNAL, UNAVAILABLE and DATA_LOSS: those that google/rpc/code.proto maps to an HTTP
@@ -8,6 +8,13 @@ const failures = [2, 4, 12, 13, 14, 15];
 
 /** Failed calls are `gpc0` of the key that counts their latency. */
 export const grpcHeaderRule = `http-response sc-inc-gpc0(0) if { res.hdr(grpc-status) -m str ${failures.join(" ")} } { status 200 }`;
+
+/**
+ * Each call gets a connection to itself, which the next call uses again. On a shared one, a slow client would hold up the calls of
+ * others. And 2.6.12 ends it with all its calls when a trailer waits in a full buffer ("BUG/MEDIUM: mux-h2: Report too large HEADERS
+ * frame only when rxbuf is empty"). Connections are pooled by `sni` also without TLS, and the filter gives each running call another.
+ */
+export const http2ServerOptions = " proto h2 sni var(txn.slot)";
 
 export const grpcScriptFile = "grpc.lua";
 
@@ -23,8 +30,28 @@ function Status:new()
   return setmetatable({}, Status)
 end
 
+local free, slots = {}, 0
+
+function Status:start_analyze(txn, channel)
+  if channel:is_resp() then return end
+  if #free == 0 then
+    slots = slots + 1
+    free[1] = slots
+  end
+  self.slot = table.remove(free)
+  txn:set_var("txn.slot", self.slot)
+end
+
+-- A call that is cancelled while it connects spoils its connection for the next.
+function Status:end_analyze()
+  if self.answered then free[#free + 1] = self.slot end
+  self.slot = nil
+end
+
 function Status:http_headers(txn, message)
-  if message:is_resp() then filter.register_data_filter(self, message.channel) end
+  if not message:is_resp() then return end
+  self.answered = true
+  filter.register_data_filter(self, message.channel)
 end
 
 function Status:http_payload(txn)

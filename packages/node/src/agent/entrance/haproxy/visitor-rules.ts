@@ -19,14 +19,12 @@ export const connectionRules = ({ trustedProxies = [], proxyProtocol }: Entrance
         "tcp-request session set-var(sess.trusted) bool(1) if from_proxy",
       ];
 
-/** Writes the forwarding headers, and sets `txn.proto`. */
+/** Writes the forwarding headers from `sess.client`, and sets `txn.proto`. */
 export function forwardingRules({ trustedProxies }: EntranceSettings): readonly string[] {
   const ifTrusting = (rules: readonly string[]): readonly string[] => (trustedProxies?.length ? rules : []);
   const believed = (name: keyof typeof forwardedPatterns): string =>
     set(name, `req.hdr(x-forwarded-${name},-1) if trusted ${fits(`req.hdr(x-forwarded-${name},-1)`, forwardedPatterns[name])}`);
   return [
-    // Made into text once for each connection.
-    "tcp-request session set-var(sess.client) src,regsub(^::ffff:,)",
     "acl trusted var(sess.trusted) -m found",
     set("client", "var(sess.client)"),
     set("proto", "ssl_fc,iif(https,http)"),

@@ -1,6 +1,6 @@
 /** An instance that speaks gRPC, after PROTOCOL-HTTP2.md of gRPC. */
 import { once } from "node:events";
-import { createServer, type Http2Session, type ServerHttp2Stream } from "node:http2";
+import { createServer, type ClientHttp2Session, type Http2Session, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import type { Instance } from "@aether/core/routing/spec";
 
@@ -48,4 +48,14 @@ export async function startGrpcInstance(id: string): Promise<Instance & { readon
     for (const session of sessions) session.destroy();
   };
   return { id, host: "127.0.0.1", port: (server.address() as AddressInfo).port, hung, kill };
+}
+
+/** One call of the host rpc.test. Resolves with the status in its trailer. */
+export function callGrpc(session: ClientHttp2Session, method: string, text: string): Promise<string> {
+  const head = { ":method": "POST", ":path": `/Shop/${method}`, ":authority": "rpc.test", "content-type": "application/grpc" };
+  return new Promise((resolve) => {
+    const stream = session.request(head).on("error", () => undefined);
+    stream.on("trailers", (trailers) => resolve(String(trailers["grpc-status"]))).on("close", () => resolve("none"));
+    stream.resume().end(framed(text));
+  });
 }
