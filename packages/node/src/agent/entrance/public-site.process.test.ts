@@ -81,7 +81,13 @@ for (const proxy of proxyKinds)
       expect(warnings).toEqual([]);
     });
     afterAll(() => site.rig.end());
-    for (const tell of [routeOptions, answers, forwarding, limits, ...(proxy === "haproxy" ? [haproxyAlone, busyGrpc] : [builtinAlone])])
+    for (const tell of [
+      routeOptions,
+      answers,
+      forwarding,
+      limits,
+      ...(proxy === "haproxy" ? [haproxyAlone, busyGrpc] : [builtinAlone]),
+    ])
       tell(site, proxy);
   });
 
