@@ -100,7 +100,7 @@ function doneText(done: RestoreAnswer, { deployments = [] }: RestorePlan, call: 
   const kept = done.kept.length === 0 ? "" : `, ${done.kept.length} kept`;
   const same = call.text("context") === undefined ? "" : ` --context ${call.text("context")}`;
   const going = deployments.map(
-    ({ service }) => `${service} is not back yet; to follow its deployment: aether deploy status ${service} --watch${same}\n`,
+    ({ service }) => `${service} is not back yet; to follow its deployment: aether deploy status --watch ${service}${same}\n`,
   );
   return (
     `restored ${counted(done.things, "thing")} at index ${done.index}${kept}\n` +
