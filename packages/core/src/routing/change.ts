@@ -76,7 +76,7 @@ function featureRefusal(world: World, routing: Pick<Routing, "routes">): Rejecti
   return reject(
     "conflict",
     `the entrance ${builtin.id} runs the built-in proxy, which cannot serve ${http2Key}`,
-    `install HAProxy there, then: aether entrance open ${builtin.id} --proxy haproxy. Or give the service a TCP route`,
+    `install HAProxy there, then: aether entrance open ${builtin.id} --proxy haproxy; or give the service a TCP route`,
   );
 }
 
