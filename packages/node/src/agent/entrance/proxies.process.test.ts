@@ -1,6 +1,6 @@
 /** The same stories for HAProxy and the built-in proxy. */
 import { once } from "node:events";
-import { readdirSync, readFileSync } from "node:fs";
+import { mkdirSync, readFileSync, readdirSync, rmdirSync } from "node:fs";
 import { Agent } from "node:http";
 import { Agent as SecureAgent, request as secureRequest } from "node:https";
 import { connect, createServer } from "node:net";
@@ -413,6 +413,17 @@ function failures(s: Stage): void {
     await expect
       .poll(() => 10 * Number(rig.folder.read("lease")) - rig.clock.now())
       .toBeLessThanOrEqual(rig.leaseMs + killAfterMs);
+  });
+
+  it("ends when its agent's data folder is deleted", async () => {
+    const { rig } = s;
+    await rig.route("shop", routingOf([sideOf("r1", 10_000, await s.start("a"))]));
+    await rig.entrance.close();
+    rmdirSync(rig.folder.dataDir);
+    await expect.poll(() => rig.folder.runs("proxy")).toBe(false);
+    mkdirSync(rig.folder.dataDir);
+    await rig.restartAgent();
+    rig.obey();
   });
 
   it("finishes its requests when it is closed", async () => {
