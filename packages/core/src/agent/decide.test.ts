@@ -213,3 +213,15 @@ it("knows the machines of agents that a recovery has released, and not those of 
   bench.world.apply("events" in recovery ? recovery.events : [], { actor: memberOf("n1") });
   expect(releasedAgentMachines(bench.world)).toEqual(["a1"]);
 });
+
+it("a node on duty is not shut down, and the refusal names the flags that force it", () => {
+  onDuty("box");
+  for (const [type, id] of [
+    ["ShutDownNode", "n1"],
+    ["ShutDownAgent", "box"],
+  ] as const)
+    expect(bench.try({ type, id })).toMatchObject({
+      message: `node ${id} is on-duty`,
+      hint: expect.stringContaining("--force --reason TEXT"),
+    });
+});
