@@ -28,13 +28,18 @@ export async function detection(fleet: Fleet, until: Verdict): Promise<Detection
   return { suspectedMs: [...seen.suspected.values()], lostMs: [...seen.lost.values()] };
 }
 
-/** The follower stays dead. */
-export async function followerDeath(fleet: Fleet, place: number): Promise<Move> {
+/** An ordinary change of leader: only its own agents lose their sessions. It stays dead. */
+export async function leaderDeath(fleet: Fleet, place: number): Promise<Move> {
   const [address, began] = [fleet.addresses[place]!, performance.now()];
   const agents = fleet.boxes.filter(({ member }) => member === address).length;
   await fleet.cluster.signal(place, "SIGKILL");
   await fleet.confirmed(began, address);
-  return { agents, confirmedMs: performance.now() - began, leasesLapsed: fleet.boxes.filter((box) => box.lapsed(began)).length };
+  return {
+    ofLeader: true,
+    agents,
+    confirmedMs: performance.now() - began,
+    leasesLapsed: fleet.boxes.filter((box) => box.lapsed(began)).length,
+  };
 }
 
 /** The leader stays dead. A process of its own writes all the while, so a busy load cannot falsify the commits' times. */

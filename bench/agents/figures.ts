@@ -67,6 +67,8 @@ export interface Storm extends Detection {
 
 /** A follower dies, and only its agents reconnect. */
 export interface Move {
+  /** Earlier runs killed a follower. */
+  readonly ofLeader?: true;
   readonly agents: number;
   readonly confirmedMs: number;
   readonly leasesLapsed: number;

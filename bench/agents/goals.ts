@@ -13,7 +13,7 @@ function growth(idle: readonly IdleStep[], added: (step: IdleStep) => number): n
 /** Not against the step without agents: a member's own idle CPU drifts, as its code is compiled, by as much as 1,000 agents add. */
 const addedCpu = ({ cpu, quietCpu }: IdleStep): number => sum(cpu) - (quietCpu ?? Number.NaN);
 
-export function agentGoals({ floor, member, idle, views, commits, storm, inProcess }: AgentsData): readonly TargetRow[] {
+export function agentGoals({ floor, member, idle, views, commits, move, storm, inProcess }: AgentsData): readonly TargetRow[] {
   const withAgents = (key: keyof CommitRound): number =>
     median(commits.with.map((round) => round[key])) / median(commits.without.map((round) => round[key]));
   const sizes = (steps: readonly { readonly agents: number }[]): string =>
@@ -33,6 +33,7 @@ export function agentGoals({ floor, member, idle, views, commits, storm, inProce
     atMost(`CPU per agent ${sizes(inProcess)}, in process`, cpuEach.at(-1)! / cpuEach[0]!, 1, "×"),
     atMost("commit rate lost to agents", Math.max(0, 100 * (1 - withAgents("perSecond"))), 5, " %"),
     atMost("commit p99 with agents against without", withAgents("p99"), 1.05, "×"),
+    ...(move?.ofLeader ? [atMost("agents whose lease lapsed when the leader died", move.leasesLapsed, 0, "")] : []),
     atMost("elections in the storm", storm.elections, 1, ""),
     atMost("live agents suspected in the storm", storm.wronglySuspected, 0, ""),
     atMost("agents whose lease lapsed in the storm", storm.leasesLapsed, 0, ""),

@@ -9,7 +9,7 @@ import type { BenchCluster } from "../load.ts";
 import { residentMiB } from "../process-costs.ts";
 import { pause, type Stage } from "../stage.ts";
 import { sum } from "../statistics.ts";
-import { detection, followerDeath, storm, victims } from "./failures.ts";
+import { detection, leaderDeath, storm, victims } from "./failures.ts";
 import type { AgentsData, CommitRound, IdleStep, InProcessStep } from "./figures.ts";
 import { withoutHeartbeats } from "./fleet-timers.ts";
 import { Fleet } from "./fleet.ts";
@@ -68,11 +68,11 @@ async function overSockets(
   await fleet.add(2 * victims);
   const sessions = Math.floor(0.4 * agents);
   const floor = await step(`${sessions} sessions at the floor`, floorCosts(fleet.cluster.harness, sessions, window));
-  const follower = ((await fleet.cluster.leader()) + 1) % fleet.addresses.length;
-  const move = await step("a follower dies", followerDeath(fleet, follower));
+  const dead = await fleet.cluster.leader();
+  const move = await step("the leader dies", leaderDeath(fleet, dead));
   const member = await step(
     `${sessions} sessions at one member`,
-    memberCosts(fleet, follower, inspectorPorts[follower]!, sessions, window),
+    memberCosts(fleet, dead, inspectorPorts[dead]!, sessions, window),
   );
   const underLoad = async (): Promise<Pick<AgentsData, "views" | "commits">> => ({
     views: {

@@ -77,7 +77,8 @@ const commits = ({ commits: rounds }: AgentsData): string =>
 const move = ({ move: m }: AgentsData): string =>
   m === undefined
     ? "A follower's death was not measured."
-    : `A follower dies: its ${whole(m.agents)} agents are confirmed after ${seconds(m.confirmedMs)}, and ${whole(m.leasesLapsed)} leases lapse.`;
+    : `${m.ofLeader ? "The leader" : "A follower"} dies: its ${whole(m.agents)} agents are confirmed after ${seconds(m.confirmedMs)}, ` +
+      `and ${whole(m.leasesLapsed)} leases lapse.`;
 
 const storm = ({ storm: s }: AgentsData): string =>
   markdown([

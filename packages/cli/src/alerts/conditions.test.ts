@@ -1,4 +1,5 @@
 /** The built-in rules, from their evidence to an alert whose command can be typed, and back. */
+import { AgentReported } from "@aether/core/agent/events";
 import { AlertBench, minutes } from "@aether/core/alert-judge/testing/alert-bench";
 import { faultsOfMember } from "@aether/core/alert-rule/member-faults";
 import { showFiring } from "@aether/core/alert/show";
@@ -69,12 +70,28 @@ const backupJob = (bits: string, state: string) => [
   sample("VolumeJobEnded", { id: `db.0.data.${bits}`, state }),
 ];
 
+const warned = (...names: readonly string[]) =>
+  AgentReported.of("a1", {
+    stamp: { epoch: { generation: 1, index }, boot: "first", sequence: 1 },
+    state: {
+      version: "0.6.0",
+      level: 6,
+      running: 0,
+      strays: [],
+      refused: [],
+      obeys: null,
+      warnings: names.map((name) => ({ name, why: "" })),
+    },
+  });
+
 const stories: readonly (readonly [
   alert: string,
   command: string,
   wrong: readonly DomainEvent[],
   well: DomainEvent | readonly DomainEvent[],
 ])[] = [
+  ["node-cloned:a1 critical", "aether node revoke a1", [warned("name-shared")], warned()],
+  ["agent-warning:a1 warning", "aether node logs a1", [warned("task-stuck")], warned()],
   ["backup-failing:prod critical", "aether backup trigger", [sample("BackupFailed")], sample("BackupRecorded")],
   ["backup-not-pushed:prod warning", "aether backup push", [sample("BackupPushFailed")], sample("BackupPushed")],
   [

@@ -39,6 +39,7 @@ describe("fences on a local cluster", { timeout: 200_000 }, () => {
         )
       ).node ?? "";
     expect(await aether("workload show db")).toContain("if cut off runs on, and moves only when a power switch");
+    expect(await aether("cluster drill quorum")).toContain("nothing would stop\n1 instance and");
     expect(await aether(`fence ${node} --because test`, exit.rejected)).toContain("--yes");
     await aether(`fence lock ${node} --because firmware`);
     expect(await aether(`fence ${node} --because test --yes`, exit.rejected)).toContain("has locked it: firmware");

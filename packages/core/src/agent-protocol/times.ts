@@ -6,6 +6,9 @@ export const confirmMs = 5_000;
 /** Between two reports of a member to the leader. */
 export const relayMs = 1_000;
 
+/** How long an agent that needs no lease waits before it dials again, when so many lose their session with it. */
+export const giveWayMs = (sessions: number): number => Math.min(3_000, 2 * sessions);
+
 /** L, counted from sending the heartbeat. */
 export const leaseMs = 15_000;
 /** K: how long an agent may take to end its singletons. */

@@ -1,6 +1,6 @@
 /** The noun `agent`; ids are the names of nodes. */
 import { defineNoun } from "../kernel/noun.ts";
-import { nodeLost } from "./conditions.ts";
+import { agentWarning, nodeCloned, nodeLost } from "./conditions.ts";
 import { agentController } from "./controller.ts";
 import { agentRules } from "./decide.ts";
 import { agentEvents } from "./events.ts";
@@ -19,5 +19,5 @@ export const agent = defineNoun({
   routes: [agentNodeRoutes, agentRoutes],
   view: agentView,
   backup: agentBackup,
-  conditions: [nodeLost],
+  conditions: [nodeLost, nodeCloned, agentWarning],
 });

@@ -17,6 +17,10 @@ export const Stamp = Schema.Struct({
 });
 const Things = Schema.Array(text(200)).check(Schema.isMaxLength(100));
 
+/** A warning of its log that still holds. `name` is the log's event. */
+export const AgentWarning = Schema.Struct({ name: text(40), why: text(200) });
+export type AgentWarning = typeof AgentWarning.Type;
+
 /** What an agent says of itself. */
 export const Report = Schema.Struct({
   version: text(64),
@@ -33,6 +37,8 @@ export const Report = Schema.Struct({
   partial: Schema.optionalKey(Schema.Literal(true)),
   /** It runs no singleton unless this watchdog is armed. `virtual`: a hypervisor or the kernel can pause it. */
   watchdog: Schema.optionalKey(Schema.Struct({ timeoutMs: between(1_000, 600_000), virtual: Schema.Boolean })),
+  /** From level 6 on. */
+  warnings: Schema.optionalKey(Schema.Array(AgentWarning).check(Schema.isMaxLength(16))),
 });
 export type Report = typeof Report.Type;
 

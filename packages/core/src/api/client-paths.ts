@@ -214,6 +214,7 @@ export const apiPaths = {
   fences: {
     list: "/v1/fences",
     get: (node: string) => `/v1/fences/${encode(node)}`,
+    drill: "/v1/drills/quorum",
     request: (node: string) => `/v1/fences/${encode(node)}`,
     confirm: (node: string) => `/v1/fences/${encode(node)}/confirm`,
     cancel: (node: string) => `/v1/fences/${encode(node)}/cancel`,

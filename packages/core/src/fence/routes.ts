@@ -9,6 +9,7 @@ import type { Command } from "../kernel/command.ts";
 import { consistency, Count, listQuery, named, nextPage, TrueOrFalse, Written } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
 import { CancelFence, ConfirmFence, RequestFence } from "./commands.ts";
+import { drillQuorum, QuorumDrill } from "./drill.ts";
 import { FenceShown, LevelsShown } from "./shapes.ts";
 import { isUnsettled, showFence, showLevels } from "./show.ts";
 import { fences } from "./state.ts";
@@ -52,6 +53,15 @@ export const fenceRoutes = routeGroup("fences", "Proofs that a node's work has e
     etag: true,
     read: (world, { params: { node } }) =>
       isNode(world, node) || isUnsettled(world, node) ? showFence(world, node) : noSuchNode(node),
+  }),
+  drill: route({
+    method: "GET",
+    path: "/v1/drills/quorum",
+    roles: readers,
+    summary: "What would stop if the members were gone",
+    query: consistency,
+    success: QuorumDrill,
+    read: (world) => drillQuorum(world),
   }),
   request: withReason("", "Switch a node off and prove it", RequestFence),
   confirm: withReason("/confirm", "State that a lost node is off", ConfirmFence),

@@ -1,12 +1,15 @@
 /** An agent: it stores each view, hands it to the node's work, and reports what came of it. The rules are in docs/internals/agents.md. */
 import { agentFrameBytesMax, successionStatement, type Frame, type MemberFrame } from "@aether/core/agent-protocol/frames";
 import type { Report } from "@aether/core/agent/events";
+import { bidTopic } from "@aether/core/bid/protocol";
 import { compareEpochs, type Epoch } from "@aether/core/kernel/view";
+import { needsLease } from "@aether/core/workload-spec/lease";
 import { addedAddresses } from "./join-settings.ts";
 import type { AgentIdentity, AgentPorts, Ending, Orders, View } from "./ports.ts";
 import { Receipts } from "./receipts.ts";
 import { Uplink } from "./uplink.ts";
 import { changedThings, dialAddresses, emptyView, nextView, ordersOf, ownView } from "./view.ts";
+import { assignmentsOf } from "./work/view.ts";
 
 /** A lease counts only together with the view that came before it. */
 interface Knowledge {
@@ -21,6 +24,9 @@ const stuckMs = 5_000;
 const crowd = 100;
 /** Between two claims of a name whose row has another boot. Longer than a lease takes to change hands. */
 const claimMs = 120_000;
+/** While two copies run, each loses the name once in two claims. */
+const sharedMs = 2.5 * claimMs;
+const sharedWarning = { name: "name-shared", why: "another machine runs with this agent's key" };
 /** As many names, and as long, as a report takes. */
 const named = (things: readonly string[]): readonly string[] => things.slice(0, 100).map((thing) => thing.slice(0, 200));
 
@@ -38,6 +44,10 @@ export class Agent {
   #claimedAt: number;
   /** Another boot took the name since the last claim, and may have overwritten any receipt. */
   #contested = false;
+  #hasClaimed = false;
+  #sharedUntil = 0;
+  /** Of the session. */
+  #level = 0;
   #pause: { isDue: boolean } | null = null;
   #leaving = false;
   #stopped = false;
@@ -53,6 +63,7 @@ export class Agent {
       addresses: () => dialAddresses(this.#told.identity.addresses, this.#told.view),
       onFrame: (frame, clusterId) => this.#receive(frame, clusterId),
       fault: () => this.#fault(),
+      needsLease: () => assignmentsOf(this.#told.view).some(({ template }) => needsLease(template)),
       onConfirmed: (leaseUntil, horizon) => {
         ports.onHorizon?.(horizon);
         this.#confirmed(leaseUntil);
@@ -63,8 +74,11 @@ export class Agent {
   /** What it acts on. */
   get orders(): Orders {
     const { identity, view, leaseUntil } = this.#stored;
+    const { boot = null, handover } = ownView(view, identity.name) ?? {};
+    const mayHaveCopy = handover === true || (boot !== null && boot !== this.#p.boot);
+    const copy = this.#isShared() ? "seen" : mayHaveCopy ? "possible" : undefined;
     return this.#told.identity.ended === undefined
-      ? ordersOf(view, identity.name, leaseUntil)
+      ? { ...ordersOf(view, identity.name, leaseUntil), ...(copy && { copy }) }
       : { view, carries: false, settled: true, leaseUntil: 0 };
   }
 
@@ -113,6 +127,7 @@ export class Agent {
     const isInView = (thing: string): boolean => Object.hasOwn(view.things, thing);
     const ofView = Object.fromEntries(Object.entries(states).filter(([thing]) => isInView(thing)));
     const isPartial = !this.orders.settled && !this.#receipts.isComplete(view.epoch.generation, Object.keys(ofView));
+    const warnings = [...(this.#isShared() ? [sharedWarning] : []), ...(this.#p.warnings?.() ?? [])];
     const own: Report = {
       version: this.#p.version,
       level: this.#p.level,
@@ -122,6 +137,7 @@ export class Agent {
       obeys: this.orders.carries ? null : (ownView(view, identity.name)?.since ?? null),
       ...(isPartial ? { partial: true } : {}),
       ...(watchdog && { watchdog }),
+      ...(this.#level >= 6 && warnings.length > 0 && { warnings }),
     };
     const frame = this.#receipts.next(view.epoch, { ...ofView, [`agent/${identity.name}`]: own });
     if (frame !== null) this.#uplink.send(frame);
@@ -143,6 +159,8 @@ export class Agent {
     else if (frame.t === "refused" && (frame.reason === "left" || frame.reason === "revoked"))
       this.#end(frame.reason, frame.message);
     else if (frame.t === "recorded") {
+      if (!this.#hasClaimed && frame.things.includes(`agent/${this.#told.identity.name}`))
+        [this.#hasClaimed, this.#claimedAt] = [true, this.#p.clock.now()];
       this.#receipts.recorded(frame);
       this.report();
     }
@@ -156,12 +174,27 @@ export class Agent {
       );
     if (this.#uplink.member === null) {
       if (!frame.whole) return this.#uplink.drop("its first view is not whole");
-      this.#sessionEpoch = frame.epoch;
+      [this.#sessionEpoch, this.#level] = [frame.epoch, frame.level];
       this.#receipts.restart();
     }
     const next = nextView(view, frame);
-    this.#contested ||= this.#hasName(view) && !this.#hasName(next);
+    const hasLostName = this.#hasName(view) && !this.#hasName(next);
+    this.#contested ||= hasLostName;
+    const { boot = null, shared } = ownView(next, this.#told.identity.name) ?? {};
+    // A recovery can bring back the row of an earlier boot.
+    const isTaken = hasLostName && boot !== null && next.epoch.generation === view.epoch.generation;
+    if (isTaken || (shared === true && !this.#hasName(next))) this.#noteCopy();
     this.#learn({ view: next });
+  }
+
+  #noteCopy(): void {
+    if (!this.#isShared())
+      this.#p.log.warn(sharedWarning.name, { why: `${sharedWarning.why}; revoke the node, and join each machine by itself` });
+    this.#sharedUntil = this.#p.clock.now() + sharedMs;
+  }
+
+  #isShared(): boolean {
+    return this.#p.clock.now() < this.#sharedUntil;
   }
 
   #hasName(view: View): boolean {
@@ -188,9 +221,8 @@ export class Agent {
     const now = this.#p.clock.now();
     if (this.#hasName(this.#told.view) && !this.#contested) this.#claimedAt = now;
     if (now - this.#claimedAt >= claimMs) {
-      this.#p.log.warn("name-shared", {
-        why: "another machine runs with this agent's key; revoke the node, and join each machine by itself",
-      });
+      // Else the loss of the name was noted, or this is the first word with a member since the boot.
+      if (this.#hasClaimed && !this.#contested) this.#noteCopy();
       this.#claimedAt = now;
       this.#contested = false;
       this.#receipts.forget();
@@ -206,6 +238,7 @@ export class Agent {
     try {
       const respond = this.#p.topics.get(topic);
       if (respond === undefined) throw new Error(`version ${this.#p.version} does not know the question ${topic}`);
+      if (topic === bidTopic && this.#isShared()) throw new Error(sharedWarning.why);
       answer = { t: "answer", id, body: await respond(body, withinMs) };
       if (Buffer.byteLength(JSON.stringify(answer)) > agentFrameBytesMax) throw new Error("the answer is too large");
     } catch (error) {
@@ -238,9 +271,11 @@ export class Agent {
       } catch (error) {
         if (messageOf(error) !== this.#saveFault) this.#p.log.warn("not-saved", { why: messageOf(error) });
         this.#saveFault = messageOf(error);
+        this.report();
         await new Promise<void>((resume) => this.#p.clock.after(saveAgainMs, resume));
         continue;
       }
+      if (this.#saveFault !== "") this.#p.log.info("saved-again", {});
       // A thing that was assigned anew may have had another agent's receipts meanwhile.
       this.#receipts.forget(changedThings(this.#stored.view, next.view).filter((thing) => !thing.startsWith("agent/")));
       [this.#stored, this.#saveFault, this.#savingSince] = [next, "", this.#p.clock.now()];

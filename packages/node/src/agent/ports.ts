@@ -1,6 +1,6 @@
 /** What an agent keeps, and what it needs of its machine. The process and the simulator differ only in these. */
 import type { Frame, Horizon, Link } from "@aether/core/agent-protocol/frames";
-import type { Report } from "@aether/core/agent/events";
+import type { AgentWarning, Report } from "@aether/core/agent/events";
 import type { Epoch } from "@aether/core/kernel/view";
 
 /** Who the agent is. Its private key is the dialler's. */
@@ -40,6 +40,8 @@ export interface Orders {
    * 0 is no news: this process has had no lease, and one that an earlier process of this boot passed on still keeps them running.
    */
   readonly leaseUntil: number;
+  /** `possible`: the cluster does not know this boot as the node's only one. `seen`: another machine runs with this key. */
+  readonly copy?: "possible" | "seen";
 }
 
 /** What runs on the node. It calls `Agent.report` when `observe` would give something new. No method may throw. */
@@ -88,6 +90,8 @@ export interface AgentPorts {
   readonly onBroadcast?: (frame: Frame<"broadcast">) => void;
   /** With each confirmed heartbeat. Members of earlier releases send none. */
   readonly onHorizon?: (horizon: Horizon | undefined) => void;
+  /** Those that hold now. */
+  readonly warnings?: () => readonly AgentWarning[];
   /** Without it the node runs nothing. */
   readonly work?: Work;
   readonly log: Record<"info" | "warn", (event: string, fields: Record<string, string | number>) => void>;

@@ -32,6 +32,7 @@ import { AgentStreams } from "./streams/serve.ts";
 import { keepStandby } from "./streams/standby.ts";
 import { Sampler } from "./telemetry/sampler.ts";
 import { emptyView, ownView } from "./view.ts";
+import { Warnings } from "./warnings.ts";
 
 export type Outcome = "stopped" | Ending | JoinRefusal;
 
@@ -42,6 +43,7 @@ export class AgentProcess {
   readonly #folder: AgentFolder;
   readonly #sampler: Sampler;
   readonly #clock = bootClock();
+  readonly #warnings = new Warnings(this.#clock);
   readonly #stopping = new AbortController();
   #running: { readonly agent: Agent; readonly name: string; readonly work: NodeWork } | null = null;
   #addresses: readonly string[];
@@ -50,7 +52,7 @@ export class AgentProcess {
 
   /** `addresses` are added to those that the folder has. */
   constructor(host: AgentHost, folder: AgentFolder, addresses: readonly string[]) {
-    this.#host = host;
+    this.#host = { ...host, log: this.#warnings.watch(host.log) };
     this.#folder = folder;
     this.#sampler = new Sampler(host.version);
     this.#addresses = addresses;
@@ -141,6 +143,7 @@ export class AgentProcess {
       ]),
       onBroadcast: (frame) => work.names.take(frame),
       onHorizon: (horizon) => work.ports.confirm(horizon),
+      warnings: () => this.#warnings.list(),
       onEnd: ended.resolve,
     };
     const agent: Agent = new Agent(ports, identity, view);

@@ -17,6 +17,8 @@ export interface UplinkOwner {
   onFrame(frame: MemberFrame, clusterId: string): void;
   /** Why the agent cannot follow its view, if so. */
   fault(): string | undefined;
+  /** Whether something on the node ends with the lease. Default: yes. */
+  needsLease?(): boolean;
   /** `leaseUntil` is of the last lease that it got, or 0. */
   onConfirmed(leaseUntil: number, horizon?: Horizon): void;
 }
@@ -36,6 +38,7 @@ export class Uplink {
   /** Several only while none of them is open. */
   #links: readonly Link[] = [];
   #leaseUntil = 0;
+  #giveWayMs = 0;
   #address = "";
   /** Addresses that failed in this round, and how many whole rounds have. */
   readonly #tried = new Set<string>();
@@ -70,14 +73,21 @@ export class Uplink {
     // The first rounds tell the story; after them only a new cause is worth a line.
     if (this.#rounds < 2 || (this.#rounds % 32 === 0 && why !== this.fault))
       this.#p.log.warn("no-session", { member: this.#address, why });
+    const waitMs = this.member === null ? 0 : this.#waitForOthersMs();
     this.stop();
     this.fault = why;
     this.#tried.add(this.#address);
     // Another address may lead to another answer: a wait that was asked for begins when all have been tried.
     const askedMs = this.#rounds > 1 ? Math.min(retryMs, retryMsMax) : 0;
-    this.#after(this.#p.random() * Math.max(askedMs, Math.min(pauseMs.max, pauseMs.first * 2 ** this.#rounds)), () =>
+    this.#after(waitMs + this.#p.random() * Math.max(askedMs, Math.min(pauseMs.max, pauseMs.first * 2 ** this.#rounds)), () =>
       this.#dial(),
     );
+  }
+
+  /** Members greet only some hundred agents a second. Those whose work ends with the lease go first, as far as this lease allows. */
+  #waitForOthersMs(): number {
+    if (this.#owner.needsLease?.() !== false) return 0;
+    return Math.max(0, Math.min(this.#giveWayMs, this.#leaseUntil - this.#p.clock.now() - connectMs));
   }
 
   #dial(): void {
@@ -141,10 +151,10 @@ export class Uplink {
     this.send({ t: "beat", n, telemetry: n % 2 === 1 ? this.#p.telemetry() : undefined, fault: this.#owner.fault() });
   }
 
-  #confirmed({ lease, leaseMs, beatMs, horizon }: Frame<"confirmed">): void {
+  #confirmed({ lease, leaseMs, beatMs, giveWayMs = 0, horizon }: Frame<"confirmed">): void {
     const { n, sentAt } = this.#beat;
     this.#tried.clear();
-    this.#rounds = 0;
+    [this.#rounds, this.#giveWayMs] = [0, giveWayMs];
     // Agents that came at once must not stay in step.
     const nextAt = sentAt + (n === 1 ? this.#p.random() : 1) * beatMs;
     this.#after(Math.max(0, nextAt - this.#p.clock.now()), () => this.#sendBeat());

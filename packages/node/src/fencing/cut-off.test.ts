@@ -1,4 +1,6 @@
 /** Whether a singleton stops when its node is cut off, and which proof then frees it. */
+import { samples as entranceSamples } from "@aether/core/entrance/testing/samples";
+import { drillQuorum } from "@aether/core/fence/drill";
 import { showFence } from "@aether/core/fence/show";
 import { placements } from "@aether/core/placement/state";
 import { placementView } from "@aether/core/placement/view";
@@ -149,4 +151,19 @@ it("a stray of a recovery may be one that runs on, so only a statement frees its
   await r.order("ConfirmFence", "a1", { because: "unplugged" });
   await r.pass(20_000);
   expect(r.where("db")).toEqual(["a2 running"]);
+});
+
+it("the drill names what would stop without members, and what would keep it going", async () => {
+  const stops = () => drillQuorum(r.world).stops.map(({ kind, name, next }) => `${kind} ${name}: ${next}`);
+  await run("db", local);
+  await run("lock");
+  await r.run("web");
+  r.apply([{ ...entranceSamples[0]!, id: "a1" }]);
+  expect(stops()).toEqual(["instance lock.0: aether pool set default --when-cut-off run; aether workload restart lock"]);
+  await setPool("run");
+  r.join("old");
+  expect(stops()).toEqual(["entrance a1: upgrade or drain old", "instance lock.0: aether workload restart lock"]);
+  r.reportAgent("old", { level: 6 });
+  await r.order("RestartWorkload", "lock");
+  expect(drillQuorum(r.world)).toEqual({ stops: [], schedules: [], goesOn: { entrances: 1, instances: 3 } });
 });

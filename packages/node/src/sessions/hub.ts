@@ -7,7 +7,7 @@ import {
   type Horizon,
   type Link,
 } from "@aether/core/agent-protocol/frames";
-import { beatMs, leaseMs, lostMs, relayMs } from "@aether/core/agent-protocol/times";
+import { beatMs, giveWayMs, leaseMs, lostMs, relayMs } from "@aether/core/agent-protocol/times";
 import { firstLost } from "@aether/core/agent/horizon";
 import { agents } from "@aether/core/agent/state";
 import { theCluster } from "@aether/core/cluster/state";
@@ -201,7 +201,8 @@ export class Hub {
     const now = this.#p.clock.now();
     const { applied, world } = this.#p.store;
     if (this.#horizon?.index !== applied) this.#horizon = { index: applied, lost: firstLost(world) };
-    send(session.link, { t: "confirmed", n, lease: granted && session.holdsName, leaseMs, beatMs, horizon: this.#horizon });
+    const terms = { leaseMs, beatMs, giveWayMs: giveWayMs(this.#sessions.size), horizon: this.#horizon };
+    send(session.link, { t: "confirmed", n, lease: granted && session.holdsName, ...terms });
     if (now >= session.renewAt) void this.#renew(session, now);
     this.#p.onConfirmed?.(session, () => this.#renew(session, now));
   }

@@ -1,6 +1,7 @@
 /** Heartbeats, contact and leases, between the real agent, hub and leader. */
 import { leaseMs, leaseWaitMs, stopMs } from "@aether/core/agent-protocol/times";
 import { DrainAgent, RevokeAgent, ShutDownAgent } from "@aether/core/agent/commands";
+import { nodeCloned } from "@aether/core/agent/conditions";
 import { AgentRestored } from "@aether/core/agent/events";
 import { agents } from "@aether/core/agent/state";
 import { defaultProfile } from "@aether/core/agent-token/profile";
@@ -199,6 +200,28 @@ describe("a lease", () => {
     expect(box.hasLease).toBe(false);
     copy.agent.stop();
     expect(await timeUntil(() => box.hasLease, 200_000)).toBeLessThan(200_000);
+  });
+
+  it("tells both copies of each other before it changes hands, and the cluster until one is gone", async () => {
+    const isAlarmed = () => nodeCloned.check(box.row!, "box", lab.leader.world, 0) !== null;
+    const copy = new LabBox(lab, { ...box.identity, addresses: [lab.members[1].address] });
+    copy.start({ boot: "copy" });
+    expect(await timeUntil(isAlarmed)).toBeLessThan(2_000);
+    expect(await timeUntil(() => !isAlarmed(), 900_000)).toBe(Infinity);
+    expect([box, copy].map(({ agent }) => agent.orders.copy)).toEqual(["seen", "seen"]);
+    expect(copy.obeyed.filter((orders) => orders.view.epoch.index > 0 && orders.copy === undefined)).toEqual([]);
+    copy.agent.stop();
+    expect(await timeUntil(() => !isAlarmed() && box.agent.orders.copy === undefined, 600_000)).toBeLessThan(600_000);
+  });
+
+  it("takes no reboot for a copy, also after a long time without members", async () => {
+    box.plugged = false;
+    box.restart({ boot: "second" });
+    await lab.clock.advance(600_000);
+    expect(box.agent.orders.copy).toBe("possible");
+    box.plugged = true;
+    await lab.clock.advance(300_000);
+    expect([box.agent.orders.copy, box.obeyed.some(({ copy }) => copy === "seen")]).toEqual([undefined, false]);
   });
 
   it("waits for the other copy's also when cluster time is set ahead", async () => {

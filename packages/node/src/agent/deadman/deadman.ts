@@ -104,6 +104,7 @@ export class Deadman {
       for (const id of this.#process.covered) if (!ids.has(id)) this.#uncover(id);
       if (ids.size > 0 && (isAlive(this.#process.id) || this.#coverRunning(launched))) return this.#ensure();
       await this.#process.dismiss();
+      this.#clearFault();
       if (this.#followsSetting || this.#process.exists) return;
       this.#followsSetting = true;
       this.#watchdog = await findWatchdog(this.#o.setting, this.#o.log);
@@ -123,7 +124,7 @@ export class Deadman {
       if (this.#process.id !== null) this.#o.log.warn("deadman-replaced", { pid: this.#process.id.pid });
       this.#coverRunning(this.#launched());
     }
-    if (await this.#process.ensure(this.#watchdog)) this.#fault = "";
+    if (await this.#process.ensure(this.#watchdog)) this.#clearFault();
     else if (this.#lease.until > this.#o.clock.now())
       throw new Error(this.#watchdog === null ? "it does not answer" : `it cannot feed ${this.#watchdog.device}`);
   }
@@ -178,6 +179,11 @@ export class Deadman {
     } catch (error) {
       this.#complain(error);
     }
+  }
+
+  #clearFault(): void {
+    if (this.#fault !== "") this.#o.log.info("deadman-unstuck", {});
+    this.#fault = "";
   }
 
   #complain(error: unknown): void {

@@ -66,6 +66,23 @@ describe("a singleton that runs on", () => {
   });
 });
 
+describe("a box that may be a copy", () => {
+  it("starts services, and jobs only when it is the node's one boot", async () => {
+    await node.show({ ...placed({}, { type: "job" }), "placement/b": assignmentOf() }, { copy: "possible" });
+    expect([node.runs(), node.runs("b")]).toEqual([false, true]);
+    await node.show();
+    expect(node.runs()).toBe(true);
+  });
+
+  it("beside another, restarts what it has run and starts nothing else", async () => {
+    await node.show(placed({ restart }));
+    await node.show({ ...placed({ restart }), "placement/b": assignmentOf() }, { copy: "seen" });
+    node.exit(1);
+    await pass(3_000);
+    expect([node.runs(), node.runs("b"), node.report("b")?.message]).toEqual([true, false, "two machines run as this node"]);
+  });
+});
+
 describe("a job's timeout", () => {
   const job = (more = {}) => placed({ timeoutMs: 20_000, restart: { ...restart, attempts: 100 }, ...more }, { type: "job" });
   const timedOut = { phase: "failed", message: "it ran into its timeout of 20 s" };

@@ -38,6 +38,7 @@ export class Supervisor implements Work {
     leaseUntil: () => this.#leaseUntil,
     startsUntil: (id) => this.startsUntil(id),
     isBlocked: (id, assignment) => this.#isBlocked(id, assignment),
+    copyDoubt: (assignment) => this.#copyDoubt(assignment),
     onReleased: () => this.#wakeWaiting(),
     onDeleted: (id) => this.#runners.delete(id),
   };
@@ -114,6 +115,15 @@ export class Supervisor implements Work {
     const placement = this.#placements.get(id);
     if (placement === undefined) return carries && view.refused.includes(`placement/${id}`) ? "as-is" : "deleted";
     return carries && placement.wanted === "running" ? placement : "stopped";
+  }
+
+  /** A copy of a disk looks like a reboot until the original speaks up. Services start meanwhile, or no node could reboot without members. */
+  #copyDoubt({ type, template }: Assignment): string | undefined {
+    const copy = this.#orders?.copy;
+    if (copy === "seen") return "two machines run as this node";
+    return copy === "possible" && type === "job" && template.stay !== true
+      ? "it waits until the node's earlier boot is over"
+      : undefined;
   }
 
   #takeLease(until: number): void {

@@ -26,6 +26,8 @@ export interface Supervision {
   startsUntil(id: string): number;
   /** Whether another placement, or a deletion, still holds what this one must have alone. */
   isBlocked(id: string, assignment: Assignment): boolean;
+  /** Why a copy of this machine may run it. */
+  copyDoubt?(assignment: Assignment): string | undefined;
   onReleased(): void;
   onDeleted(id: string): void;
 }
@@ -104,6 +106,9 @@ export class TaskRunner {
       this.#isDue = false;
       try {
         await this.#step();
+        if (this.#fault === "" || this.#isDue) continue;
+        this.#p.log.info("task-unstuck", { task: this.#record.id });
+        this.#fault = "";
       } catch (error) {
         if (reasonOf(error) !== this.#fault) this.#p.log.warn("task-stuck", { task: this.#record.id, why: reasonOf(error) });
         this.#fault = reasonOf(error);
@@ -124,6 +129,8 @@ export class TaskRunner {
     if (isFinal(report.phase)) return this.#release(wanted);
     if (typeof wanted === "string") return this.#save({}, { phase: "stopped", message: "" });
     if (this.#node.isBlocked(id, wanted)) return this.#tell({ message: "it waits for an earlier placement to end" });
+    const doubt = this.#wasSeenRunning ? undefined : this.#node.copyDoubt?.(wanted);
+    if (doubt !== undefined) return this.#tell({ message: doubt });
     if (task === null || stage === "new") return this.#prepare(wanted);
     const { run, dueAt } = wanted;
     if (run !== task.run)
@@ -318,7 +325,9 @@ export class TaskRunner {
       this.#isFenced = true;
       await this.#stop(task);
     };
-    stopIfRunning().catch((error: unknown) => this.#p.log.warn("task-stuck", { task: task.id, why: reasonOf(error) }));
+    stopIfRunning().catch((error: unknown) =>
+      this.#p.log.warn("task-stuck", { task: task.id, why: (this.#fault = reasonOf(error)) }),
+    );
   }
 
   async #stop(task: Task): Promise<void> {

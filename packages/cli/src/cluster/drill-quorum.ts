@@ -1,0 +1,40 @@
+/** `aether cluster drill quorum`. */
+import { apiPaths } from "@aether/core/api/client-paths";
+import type { QuorumDrill } from "@aether/core/fence/drill";
+import { withFeature } from "../context/with-feature.ts";
+import type { Run } from "../shell/command.ts";
+import { counted } from "../shell/counted.ts";
+import { exit, usage } from "../shell/failure.ts";
+import { printResult } from "../shell/result.ts";
+import { renderTable, type Column } from "../shell/table.ts";
+
+const columns: readonly Column<QuorumDrill["stops"][number]>[] = [
+  { title: "WOULD STOP", cell: ({ kind, name }) => `${kind} ${name}` },
+  { title: "NODE", cell: ({ node }) => node },
+  { title: "WHY", cell: ({ why }) => why },
+  { title: "TO KEEP IT GOING", cell: ({ next }) => next },
+];
+
+export const run: Run = (call, shell) => {
+  if (call.arg("what") !== "quorum") throw usage("the only drill of a cluster is quorum", "try: aether cluster drill quorum");
+  return withFeature(
+    "drills",
+    call,
+    shell,
+    async ({ api }) => {
+      const drill = await api.call<QuorumDrill>("GET", apiPaths.fences.drill);
+      printResult(call, shell, drill, renderDrill(drill));
+      return exit.done;
+    },
+    6,
+  );
+};
+
+export function renderDrill({ stops, schedules, goesOn }: QuorumDrill): string {
+  const some = schedules.length > 5 ? [...schedules.slice(0, 5), "…"] : schedules;
+  return [
+    stops.length === 0 ? "without members nothing would stop" : renderTable(columns, stops, true, Infinity),
+    `${counted(goesOn.instances, "instance")} and ${counted(goesOn.entrances, "entrance")} would go on`,
+    ...(some.length === 0 ? [] : [`no scheduled run would begin of: ${some.join(", ")}`]),
+  ].join("\n");
+}
