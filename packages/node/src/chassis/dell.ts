@@ -14,7 +14,8 @@ const powerStates = new Map<unknown, SlotSeen["power"]>([
   [20, "changing"],
   [21, "changing"],
 ]);
-const powerOrders = { on: "2", off: "12", reset: "5" };
+/** 8 cuts the power. 12, which Dell's Ansible module calls "off", only asks the operating system. */
+const powerOrders = { on: "2", off: "8", reset: "5" };
 const jobStatus = { completed: 2_060, failed: [2_070, 2_090, 2_100, 2_101, 2_102, 2_103] };
 
 const list = (session: Session, link: string) => allPages(session, link, "value", "@odata.nextLink");

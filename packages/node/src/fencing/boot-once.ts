@@ -20,9 +20,11 @@ export async function bootOnce(
     await boot.media?.eject();
     return power.read();
   }
+  await boot.check?.(order);
   if ((await power.read()).power !== "off") await power.set("off");
   await awaitPower("off");
-  await boot.once(order.from === "image" ? ((await boot.media?.insert(order.image)) ?? "cdrom") : order.from);
+  if (order.from === "image") await boot.once((await boot.media?.insert(order.image)) ?? "cdrom", true);
+  else await boot.once(order.from);
   await power.set("on");
   return awaitPower("on");
 }

@@ -4,7 +4,7 @@ import type { Manager } from "@aether/core/chassis/events";
 import { chassisTable, nodesIn } from "@aether/core/chassis/state";
 import type { World } from "@aether/core/kernel/world";
 import { bladeIn, type Blade, type Enclosure } from "../chassis/driver.ts";
-import type { PowerSwitch } from "./power-switch.ts";
+import { hardwareObeyMs, type PowerSwitch } from "./power-switch.ts";
 
 /** Throws unless the node's labels name a slot that is its own. */
 export function bayOf(world: World, node: string): { readonly manager: Manager; readonly slot: number } {
@@ -22,6 +22,7 @@ export function slotSwitch(enclosure: Enclosure, slot: number): PowerSwitch {
   let found: Blade | undefined;
   const find = async () => (found ??= bladeIn(await enclosure.blades(), slot));
   return {
+    obeyMs: hardwareObeyMs,
     read: async () => (await find()).read(),
     async set(action) {
       const blade = await find();

@@ -7,7 +7,7 @@ import { failpoints } from "@aether/core/kernel/failpoint";
 import type { Clock } from "@aether/raft/types";
 import type { Gateway } from "../gateway/gateway.ts";
 import type { ControllerContext } from "../runner/controller.ts";
-import { awaitPower, pollMs, sleep } from "./await-power.ts";
+import { awaitPower, pollMs, sleep, tryReading } from "./await-power.ts";
 import type { OpenSwitch, PowerReading, PowerSwitch } from "./power-switch.ts";
 
 export interface FencePorts {
@@ -85,7 +85,11 @@ export class LevelRun {
     await failpoints.at?.("afterFenceReadOff");
     await this.#sleep(readingsApartMs);
     for (const since = this.#p.timers.now(); ; await this.#sleep(pollMs)) {
-      const reading = await power.read();
+      const reading = await tryReading(power, this.#signal);
+      if (reading.power === "failed") {
+        if (this.#p.timers.now() - since < silenceMs) continue;
+        throw new Error(`it cannot be read a second time: ${reading.evidence}`);
+      }
       if (reading.power !== "off") throw new Error(`it did not stay off: ${reading.evidence}`);
       if (await record(reading)) return;
       if (this.#p.timers.now() - since >= silenceMs)

@@ -1,5 +1,9 @@
 /** One interface for all that can cut a node's power. */
 import type { PowerLevel } from "@aether/core/fencing/levels";
+import type { BootOrder } from "@aether/core/power/events";
+
+/** How long a management processor may show the old state after an order: what Ironic allows (power_state_change_timeout). */
+export const hardwareObeyMs = 60_000;
 
 export interface PowerReading {
   /** `off` only if nothing can run or resume there. A machine that is paused, or on its way down, is `changing` or `on`. */
@@ -17,6 +21,8 @@ export interface PowerSwitch {
   read(): Promise<PowerReading>;
   /** Without asking the operating system. Resolves when the order is accepted, which proves nothing. */
   set(action: "on" | "off" | "reset"): Promise<void>;
+  /** How long it may ignore an order, if longer than usual. */
+  readonly obeyMs?: number;
   /** Of a BMC. */
   readonly boot?: BootControl;
   /** Gives sessions back, also after an abort. It never fails. */
@@ -26,8 +32,10 @@ export interface PowerSwitch {
 export type BootDevice = "pxe" | "cdrom" | "usb";
 
 export interface BootControl {
-  /** For the next boot only, under UEFI. */
-  once(device: BootDevice): Promise<void>;
+  /** Only reads. Throws if the BMC shows that it cannot do this. */
+  check?(order: BootOrder): Promise<void>;
+  /** For the next boot only, under UEFI. `isVirtual`: the device is the drive that `insert` has filled. */
+  once(device: BootDevice, isVirtual?: boolean): Promise<void>;
   /** Both resolve when the BMC shows it done. `insert` says as which device the system sees the image at that URL. */
   readonly media?: { insert(image: string): Promise<BootDevice>; eject(): Promise<void> };
 }

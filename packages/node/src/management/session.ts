@@ -114,7 +114,10 @@ export class Session {
       const reply = await this.#connection.send({ ...request, headers }, isInterruptible ? signal : undefined);
       if (reply.status < 300) return reply;
       const pauseMs = busyPausesMs[attempt];
-      if (pauseMs === undefined || !(this.#dialect.isBusy?.(reply) ?? hasBusyStatus(reply))) throw this.#refusal(request, reply);
+      // A reading changes nothing, so it is repeated after any error of the device's own, as sushy does (connector.py).
+      const isTransient = request.method === "GET" && [500, 502, 504].includes(reply.status);
+      if (pauseMs === undefined || !(isTransient || (this.#dialect.isBusy?.(reply) ?? hasBusyStatus(reply))))
+        throw this.#refusal(request, reply);
       const askedMs = Number(reply.header("retry-after")) * 1_000 || 0;
       await this.#pace.sleep(Math.max(pauseMs, Math.min(askedMs, retryAfterMsMax)), signal);
     }

@@ -4,7 +4,8 @@ import { ok, type Call, type Response } from "../../management/testing/fake-devi
 import { FakeManager, type Resource } from "./fake-manager.ts";
 
 const sessions = "/api/SessionService/Sessions";
-const orders: Readonly<Record<string, string>> = { 2: "on", 12: "off", 5: "reset" };
+/** dell/OpenManage-Enterprise, Python/set_power_state.py. */
+const orders: Readonly<Record<string, string>> = { 2: "on", 5: "reset", 8: "off", 12: "shutdown" };
 const statuses = {
   running: { Id: 2050, Name: "Running" },
   done: { Id: 2060, Name: "Completed" },
@@ -55,7 +56,8 @@ export class FakeOme extends FakeManager {
     const [id, order] = [Number(at(listAt(job, "Targets")[0], "Id")), orders[textAt(listAt(job, "Params")[1], "Value") ?? ""]];
     const Id = this.startTask(() => {
       this.powerOrders.push(`${id - 100} ${order}`);
-      this.#device(id)["PowerState"] = order === "off" ? 18 : 17;
+      // The sleds hang, so none follows the request to shut down.
+      if (order !== "shutdown") this.#device(id)["PowerState"] = order === "off" ? 18 : 17;
     });
     return { status: 201, body: { Id } };
   }

@@ -2,7 +2,7 @@
 import { execFile, type ExecFileException } from "node:child_process";
 import type { PowerLevel } from "@aether/core/fencing/levels";
 import { quote } from "../../management/quote.ts";
-import type { PowerReading, PowerSwitch, ResolveSecret } from "../power-switch.ts";
+import { hardwareObeyMs, type PowerReading, type PowerSwitch, type ResolveSecret } from "../power-switch.ts";
 
 const [runMs, outputBytesMax, passwordBytesMax] = [30_000, 65_536, 20];
 
@@ -34,6 +34,7 @@ export async function openIpmi(
     return { power: power ?? "unknown", evidence: `${name}: ${quote(output, power === undefined ? [password] : [])}` };
   };
   return {
+    obeyMs: hardwareObeyMs,
     read,
     async set(action) {
       const verb = action === "reset" && (await read()).power === "off" ? "on" : action;

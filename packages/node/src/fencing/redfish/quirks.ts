@@ -1,7 +1,7 @@
 /** What the messages of Redfish services mean, where the status does not say it. The first row that fits counts. */
 import { at, listAt, textAt } from "../../management/json.ts";
 
-type Meaning = "busy" | "no-sessions" | "wrong-state" | "password-expired";
+type Meaning = "busy" | "no-sessions" | "wrong-state" | "settling" | "password-expired";
 
 interface Quirk {
   readonly of: string;
@@ -20,6 +20,13 @@ const quirks: readonly Quirk[] = [
   { of: "all", key: "ServiceTemporarilyUnavailable", means: "busy", source: base },
   { of: "iDRAC", key: "RAC0218", means: "no-sessions", source: "github.com/stmcginnis/gofish/issues/75" },
   { of: "iDRAC", key: "SYS518", means: "busy", source: sushy },
+  { of: "iDRAC", key: "RAC0679", means: "busy", source: "openstack/sushy, sushy/oem/dell/constants.py" },
+  {
+    of: "iDRAC 10",
+    key: "ActionParameterValueConflict",
+    means: "settling",
+    source: "openstack/ironic, ironic/drivers/modules/redfish/power.py",
+  },
   {
     of: "iLO",
     key: "InvalidOperationForSystemState",

@@ -231,6 +231,8 @@ it("fake-bmc prints a level, whose power-off kills the given process", async () 
     join(import.meta.dirname, "testing/fake-bmc.ts"),
     "--pid",
     String(node.pid),
+    "--profile",
+    "idrac10",
     "--lag",
     "2",
   ]);

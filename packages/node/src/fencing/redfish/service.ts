@@ -9,6 +9,30 @@ export const rootLink = "/redfish/v1/";
 export const linkAt = (resource: unknown, ...path: readonly string[]): string | undefined =>
   textAt(resource, ...path, "@odata.id");
 
+export const linksIn = (resource: unknown, ...path: readonly string[]): readonly string[] =>
+  listAt(resource, ...path).flatMap((member) => linkAt(member) ?? []);
+
+const managersMax = 4;
+/** iDRAC 10 refuses On for up to about a minute after a power-off. */
+const [settlingTriesMax, settlingPauseMs] = [19, 5_000];
+
+export async function managersOf(session: Session, system: unknown): Promise<readonly unknown[]> {
+  const managers: unknown[] = [];
+  for (const link of linksIn(system, "Links", "ManagedBy").slice(0, managersMax)) managers.push(await session.get(link));
+  return managers;
+}
+
+/** A service may demand the resource's ETag (DSP0266, "ETags"). Some refuse their own weak one, and some any (sushy, connector.py). */
+export async function patch(session: Session, link: string, body: object): Promise<void> {
+  const etag = (await session.send({ method: "GET", link })).header("etag") ?? "";
+  for (const form of new Set([etag, etag.replace(/^W\//, ""), ""]))
+    try {
+      return void (await session.send({ method: "PATCH", link, body, ...(form !== "" && { headers: { "If-Match": form } }) }));
+    } catch (error) {
+      if (form === "" || !isRefused(error, 412)) throw error;
+    }
+}
+
 export const redfish: Dialect = {
   headers: { "OData-Version": "4.0" },
   explain,
@@ -74,11 +98,15 @@ export class PoweredResource {
     const value = values.find((one) => allowed.length === 0 || allowed.includes(one));
     if (value === undefined)
       throw new Error(`${this.#name} offers no ${values.join(" or ")}, only ${this.session.quote(allowed.join(", "))}`);
-    try {
-      await this.session.send({ method: "POST", link: target, body: { [this.#control.parameter]: value } });
-    } catch (error) {
-      if (!isRefused(error, 400, 409) || (await this.read()).power !== goal) throw error;
-    }
+    for (let tries = 1; ; tries++)
+      try {
+        return void (await this.session.send({ method: "POST", link: target, body: { [this.#control.parameter]: value } }));
+      } catch (error) {
+        if (!isRefused(error, 400, 409)) throw error;
+        if ((await this.read()).power === goal) return;
+        if (goal !== "on" || meaningOf(error.reply.body) !== "settling" || tries === settlingTriesMax) throw error;
+        await this.session.sleep(settlingPauseMs);
+      }
   }
 
   get #name(): string {

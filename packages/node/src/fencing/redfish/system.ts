@@ -2,7 +2,7 @@
 import type { PowerLevel } from "@aether/core/fencing/levels";
 import { at, listAt } from "../../management/json.ts";
 import { realPace, Session } from "../../management/session.ts";
-import type { PowerSwitch, ResolveSecret } from "../power-switch.ts";
+import { hardwareObeyMs, type PowerSwitch, type ResolveSecret } from "../power-switch.ts";
 import { RedfishBoot } from "./boot.ts";
 import { linkAt, PoweredResource, redfish, rootLink } from "./service.ts";
 
@@ -26,6 +26,7 @@ export async function openRedfish(
       if (action === "on" || (await system.read()).power === "off") return system.order(["On", "ForceOn"], "on");
       return system.order(["ForceRestart", "PowerCycle"]);
     },
+    obeyMs: hardwareObeyMs,
     boot: new RedfishBoot(session, link),
     close: () => session.close(),
   };

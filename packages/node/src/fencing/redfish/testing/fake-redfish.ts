@@ -1,6 +1,6 @@
 /** A Redfish service with one system and two outlets, in the shapes of fixtures/redfish, with the faults of real ones. */
 import { readFileSync } from "node:fs";
-import { at, listAt, objectAt } from "../../../management/json.ts";
+import { at, listAt, objectAt, textAt } from "../../../management/json.ts";
 import { FakeDevice, ok, type Call, type Response } from "../../../management/testing/fake-device.ts";
 
 const fixture = (name: string) =>
@@ -45,10 +45,27 @@ export class FakeRedfish extends FakeDevice {
   readonly orders: string[] = [];
   /** The system has lost power, or is reset. */
   onPowerLoss: () => void = () => undefined;
+  /** What the system has started from: an image's URL, or a target such as "Pxe" or "Hdd". */
+  readonly boots: string[] = [];
+  /** The override that the next start uses up. */
+  nextBoot: Readonly<Record<string, unknown>> = {};
+  now = (): number => performance.now();
+  /** When the system was last switched off. */
+  offAt = -Infinity;
+
+  // What profiles.ts changes.
+  vendor: string | undefined;
+  /** They see each request that is logged in, and may answer it. */
+  readonly filters: ((call: Call) => Response | undefined)[] = [];
+  /** The target that boots the virtual CD drive, and the drives that the firmware does not see. */
+  virtualCd = "Cd";
+  readonly unbootable = new Set<string>();
+  /** The form of the ETag that a PATCH must have. */
+  ifMatch: "weak" | "strong" | "none" = "weak";
 
   constructor(faults: Faults = {}) {
     super();
-    this.faults = faults;
+    [this.faults, this.vendor] = [faults, faults.vendor];
   }
 
   /** It may be changed, and is made if it is missing. */
@@ -62,7 +79,7 @@ export class FakeRedfish extends FakeDevice {
   }
 
   get #refusals(): Refusals {
-    return { ...standard, ...vendors[this.faults.vendor ?? ""] };
+    return { ...standard, ...vendors[this.vendor ?? ""] };
   }
 
   #route(call: Call): Response {
@@ -72,6 +89,10 @@ export class FakeRedfish extends FakeDevice {
     if (path !== "/redfish/v1" && this.sessionOf(headers["x-auth-token"]) === undefined && !this.hasPassword(call))
       return refusal(401, "NoValidSession");
     if (method === "DELETE" && this.sessions.delete(path.replace(`${sessionsPath}/`, ""))) return { status: 204 };
+    for (const filter of this.filters) {
+      const response = filter(call);
+      if (response !== undefined) return response;
+    }
     if (method === "POST") return this.#act(call);
     if (method === "PATCH") return this.#patch(call);
     const [resource, stale] = [this.#resources[path], this.#stale.get(path)?.pop()];
@@ -85,10 +106,15 @@ export class FakeRedfish extends FakeDevice {
   }
 
   #patch({ path, headers, body }: Call): Response {
-    if (headers["if-match"] !== this.#etag) return refusal(428, "PreconditionRequired");
-    if (path !== systemPath) return this.#load(path, at(body, "Image"));
+    const [sent, wanted] = [
+      headers["if-match"],
+      { weak: this.#etag, strong: this.#etag.slice(2), none: undefined }[this.ifMatch],
+    ];
+    if (sent !== wanted) return sent === undefined ? refusal(428, "PreconditionRequired") : refusal(412, "PreconditionFailed");
+    if (at(body, "Boot") === undefined) return this.#load(path, at(body, "Image"));
     const [system, boot] = [this.resource(path), objectAt(body, "Boot")];
     system["Boot"] = { ...objectAt(system, "Boot"), ...boot };
+    this.nextBoot = { ...this.nextBoot, ...boot };
     this.orders.push(Object.values(boot).join(" "));
     return { status: 204 };
   }
@@ -139,8 +165,24 @@ export class FakeRedfish extends FakeDevice {
       path,
       Array.from({ length: this.faults.lag ?? 0 }, () => before),
     );
+    if (path === systemPath && after === "Off") this.offAt = this.now();
+    if (path === systemPath && after === "On") this.#start();
     const isUnfed = outletPaths.every((outlet) => this.resource(outlet)["PowerState"] === "Off");
     if (path === systemPath ? !value.endsWith("On") : isUnfed) this.onPowerLoss();
     return { status: 204 };
+  }
+
+  /** A drive without an image is passed over, as is the physical one. */
+  #start(): void {
+    const { BootSourceOverrideEnabled: enabled, BootSourceOverrideTarget: target } = this.nextBoot;
+    const type = target === this.virtualCd ? /CD|DVD/ : target === "Usb" ? /USBStick/ : undefined;
+    const [, drive] =
+      Object.entries(this.#resources).find(
+        ([path, { Inserted, MediaTypes = "CD" }]) =>
+          Inserted === true && !this.unbootable.has(path) && type?.test(String(MediaTypes)),
+      ) ?? [];
+    const chosen = target === "Pxe" ? target : textAt(drive, "Image");
+    this.boots.push((enabled === "Once" ? chosen : undefined) ?? "Hdd");
+    this.nextBoot = {};
   }
 }
