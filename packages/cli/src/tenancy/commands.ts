@@ -73,6 +73,7 @@ export const tenancyCommands: readonly CommandSpec[] = [
     examples: [
       { line: "aether tenant set shop --cpu 8 --memory 16GiB", about: "" },
       { line: "aether tenant set shop --cpu none --pools default,batch", about: "" },
+      { line: "aether tenant set shop --hosts shop.example.com --ports 9000-9099", about: "" },
     ],
     flags: [
       text("cpu", "CORES", "quota of cpu: 4, 0.5 or 500m"),
@@ -83,6 +84,9 @@ export const tenancyCommands: readonly CommandSpec[] = [
       text("kinds", "LIST", "what its people may run (container,vm)"),
       text("pools", "LIST", "where its people may run it (default)"),
       text("max-priority", "N", "the highest that its people may give (50)"),
+      text("hosts", "LIST", "host names for its routes, or *.DOMAIN (none)"),
+      text("ports", "LIST", "for TCP routes and fixed ports: 9000-9099 (none)"),
+      { ...text("stay", "on|off", "its workloads may hold back a node's fence (off)"), completion: ["on", "off"] },
       ifVersion,
     ],
   },

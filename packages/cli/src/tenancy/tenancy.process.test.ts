@@ -65,6 +65,14 @@ describe("a shared cluster", { timeout: 180_000 }, () => {
     expect(await shop(`run ${file}`)).toContain("n3 won auction");
     expect(await shop(`run ${file} --dry-run`)).toContain("has this spec already");
     expect(await shop(`run ${file} --name second`, 5)).toContain("would hold 2 of 1");
+    const pinned = write("pinned.toml", 'command = ["sleep", "600"]\nstay = true\nports = [{ host = 15433 }]');
+    expect(await shop(`run ${pinned}`, 4)).toMatch(/no grant for the fixed port 15433\/tcp, or stay[^]*--ports/);
+    expect(await admin("tenant set shop --ports 80-90", 2)).toContain("from 1024");
+    await admin("tenant set shop --stay yes", 2);
+    expect(await admin("tenant set shop --hosts *.Shop.test --ports 5432,9000-9099 --stay on")).toMatch(
+      /hosts +\*\.shop\.test\nports +5432, 9000-9099\nstay +on/,
+    );
+    expect(await admin("tenant set shop --ports none --stay off")).toMatch(/shop\.test\nports +none\nstay +off/);
     expect(await shop("logs till")).toContain("open");
     await shop(`cp ${script} till:data/copy`);
     expect(await shop("exec till -- ls data")).toBe("copy\n");

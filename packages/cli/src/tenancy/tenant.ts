@@ -1,7 +1,7 @@
 /** `aether tenant set|list|show|remove`. */
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { TenantShown } from "@aether/core/scheduler/tenant-routes";
-import { Policy, Tenant } from "@aether/core/tenant/events";
+import { Policy, portRangeText, Tenant } from "@aether/core/tenant/events";
 import { defaultPolicy } from "@aether/core/tenant/policy";
 import { parseBytes, parseCpuMillis } from "@aether/core/text/parse-amount";
 import { Name } from "@aether/core/workload-spec/spec";
@@ -9,7 +9,7 @@ import type { Api, Written } from "../context/api.ts";
 import { allItems } from "../context/list-items.ts";
 import type { Run } from "../shell/command.ts";
 import { confirmByName } from "../shell/confirm.ts";
-import { exit } from "../shell/failure.ts";
+import { exit, usage } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import { renderTable, type Column } from "../shell/table.ts";
 import { factLines } from "../workload/spec-text.ts";
@@ -21,6 +21,16 @@ const orNone = (parse: (text: string) => number) => (text: string) => (text === 
 const parseSize = orNone((text) => (text === "0" ? 0 : Math.round(parseBytes(text))));
 const parseSet = (text: string): readonly string[] => [...new Set(parseList(text))];
 
+const parseGrants = (parse: (word: string) => unknown) => (text: string) =>
+  text === "none" ? undefined : parseSet(text).map(parse);
+
+function parsePortRange(text: string): { readonly from: number; readonly to: number } {
+  const [, from, to = from] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? [];
+  if (from === undefined)
+    throw usage(`--ports: ${JSON.stringify(text)} is no port or range`, "for example: --ports 5432,9000-9099");
+  return { from: Number(from), to: Number(to) };
+}
+
 const quotaFlags: FieldFlags<Tenant["quota"]> = {
   cpuMillis: ["cpu", orNone((text) => Math.round(parseCpuMillis(text)))],
   memoryBytes: ["memory", parseSize],
@@ -31,6 +41,9 @@ const policyFlags: FieldFlags<Policy> = {
   kinds: ["kinds", parseSet],
   pools: ["pools", parseSet],
   priorityMax: ["max-priority", parseNumber],
+  hosts: ["hosts", parseGrants((host) => host.toLowerCase())],
+  ports: ["ports", parseGrants(parsePortRange)],
+  stay: ["stay", (text) => text === "on" || undefined],
 };
 const vlanFlag: FieldFlags<Pick<Tenant, "vlan">> = { vlan: ["vlan", (text) => orNone(parseNumber)(text) ?? null] };
 
@@ -105,7 +118,7 @@ export const show: Run = (call, shell) =>
 const readTenant = (api: Api, name: string): Promise<TenantShown> => api.call("GET", apiPaths.tenants.get(name));
 const listText = (words: readonly string[]): string => words.join(", ") || "none";
 
-function tenantText({ name, version, used, quota, vlan, policy, workloads, people }: TenantShown): string {
+function tenantText({ name, version, used, quota, vlan, policy, workloads, people, ungranted = [] }: TenantShown): string {
   const uses = dimensions.map(
     ({ name: dimension, key, text }) =>
       [dimension, `${text(used[key])}${quota[key] === undefined ? ", no quota" : ` of ${text(quota[key])}`}`] as const,
@@ -119,6 +132,10 @@ function tenantText({ name, version, used, quota, vlan, policy, workloads, peopl
     kinds: listText(policy.kinds),
     pools: listText(policy.pools),
     priority: `at most ${policy.priorityMax}`,
+    hosts: listText(policy.hosts ?? []),
+    ports: listText((policy.ports ?? []).map(portRangeText)),
+    stay: policy.stay === true ? "on" : "off",
+    ungranted: ungranted.length === 0 ? "" : `${ungranted.join(", ")}: kept only while in use`,
   }).trimEnd();
 }
 

@@ -18,7 +18,8 @@ import { routesRefusal } from "../routing/change.ts";
 import { pathFault } from "../routing/path.ts";
 import { isHttp } from "../routing/spec.ts";
 import { routings } from "../routing/state.ts";
-import { declareRefusal } from "../scheduler/workload-rules.ts";
+import { declareRefusal, usedNameRefusal } from "../scheduler/workload-rules.ts";
+import { routeGrantRefusal } from "../tenant/grants.ts";
 import { jsonBytes } from "../workload-spec/rules.ts";
 import { workloads } from "../workload/state.ts";
 import { DeployApplication } from "./commands.ts";
@@ -250,7 +251,9 @@ function serviceRefusal(
       ? `it ${why}, so only the strategy immediate can replace it, in place`
       : undefined);
   if (fault !== undefined) return reject("invalid", `service ${name}: ${fault}`, "see docs/blueprint-toml.md");
-  const refusal = releaseRefusal(world, context, name, release, dryRun);
+  const refusal =
+    (row === undefined ? usedNameRefusal(world, context.actor, name) : null) ??
+    releaseRefusal(world, context, name, release, dryRun);
   const hint = refusal?.reason === "conflict" ? handoverHint(world, id, name, content.routes) : undefined;
   return refusal === null || hint === undefined ? refusal : reject("conflict", refusal.message, hint);
 }
@@ -264,5 +267,6 @@ export const releaseRefusal = (
   isDry = false,
 ): Rejection | null =>
   declareRefusal(world, actor, workloadName(service, release), release.spec, isDry) ??
+  routeGrantRefusal(world, actor, release.routes, world.get(services, service)?.row.stable?.routes ?? []) ??
   routesRefusal(world, service, { tenant: release.spec.tenant ?? null, routes: release.routes }) ??
   null;

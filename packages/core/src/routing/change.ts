@@ -1,18 +1,16 @@
 /** For the rules of other nouns: the events that change a routing, or why it cannot be so. */
-import { dashboardPortOf } from "../dashboard/protocol.ts";
 import { agentRefusal, clusterRefusal } from "../entrance/abilities.ts";
 import { isIpAddress } from "../entrance/settings.ts";
 import { entrances } from "../entrance/state.ts";
-import { parseAddress } from "../kernel/address.ts";
 import { isSameJson } from "../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
-import { joinedMembers } from "../node/state.ts";
 import { dynamicPorts } from "../workload-spec/needs.ts";
 import { RoutingRemoved, RoutingSet } from "./events.ts";
 import { http2Key, level6RouteKeys, usesHttp2 } from "./features.ts";
 import { isWildcard, wildcardOver } from "./plan.ts";
+import { isPortOfMembers, isPortOfOthers } from "./ports.ts";
 import { anyHost, instancesMax, isHttp, routeText, wholeWeight, type HttpRoute, type Route, type Routing } from "./spec.ts";
 import { routings, routingsMax } from "./state.ts";
 
@@ -116,12 +114,12 @@ function portRefusal(world: World, id: string, tenant: string | null, port: numb
     return reject("forbidden", `a tenant cannot have port ${port}`, `choose one from ${tenantPortMin} on`);
   if (tenant !== null && port >= dynamicPorts[0] && port <= dynamicPorts[1])
     return reject("forbidden", `the ports ${dynamicPorts.join(" to ")} are for instances`, "choose another");
-  // A proxy asks for a taken port again and again, so it would get a member's at that member's next restart.
-  // The dashboard's is free most of the time, and whoever answers there gets the browsers' tokens.
-  const ofMembers = joinedMembers(world).flatMap(({ address }) => parseAddress(address)?.port ?? []);
+  const holders = world.by(routings, "port", String(port));
+  // A route keeps a port that another's workload has asked for since.
+  const isHeld = holders.some(({ row }) => row.routing.tenant === tenant);
   const isTaken =
-    world.by(routings, "port", String(port)).some((other) => other.id !== id) ||
-    (tenant !== null && ofMembers.some((own) => port === own || port === dashboardPortOf(own)));
+    holders.some((other) => other.id !== id) ||
+    (tenant !== null && (isHeld ? isPortOfMembers(world, port) : isPortOfOthers(world, tenant, port)));
   return isTaken || world.countBy(entrances, "port", String(port)) > 0
     ? reject("conflict", `port ${port} is taken`, see)
     : undefined;

@@ -33,7 +33,7 @@ describe("a tenant", () => {
   });
 
   it("cannot use up the cluster's ports, certificates and secrets", () => {
-    const ports = (at: number) => Array.from({ length: 32 }, (_, n) => ({ port: 10_000 + 32 * at + n }));
+    const ports = (at: number) => Array.from({ length: 32 }, (_, n) => ({ port: 11_000 + 32 * at + n }));
     const answers = Array.from({ length: 9 }, (_, at) => routed(`s${at}`, "shop", ...ports(at)));
     expect(answers.indexOf("too_many")).toBe(8);
     expect([routed("s0", "shop", ...ports(20)), routed("other", "bank", ...ports(8))]).toEqual([answers[0], answers[0]]);

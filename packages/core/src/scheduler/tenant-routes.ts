@@ -8,6 +8,7 @@ import type { World } from "../kernel/world.ts";
 import { peopleOf } from "../operator/view.ts";
 import { RemoveTenant, SetTenant } from "../tenant/commands.ts";
 import { Policy, Tenant } from "../tenant/events.ts";
+import { ungrantedOf } from "../tenant/grants.ts";
 import { defaultPolicy } from "../tenant/policy.ts";
 import { noTenant, tenants } from "../tenant/state.ts";
 import { workloads } from "../workload/state.ts";
@@ -24,6 +25,8 @@ const TenantShown = named(
     used: Usage,
     workloads: Count,
     people: Schema.Array(Schema.String),
+    /** What it has although its policy does not grant it. Only for one tenant, not in lists. */
+    ungranted: Schema.optionalKey(Schema.Array(Schema.String)),
   }),
 );
 export type TenantShown = typeof TenantShown.Type;
@@ -56,7 +59,7 @@ export const tenantRoutes = routeGroup("tenants", "Who shares the cluster, and h
     etag: true,
     read: (world, { params: { name }, caller }) =>
       sees(caller, name)
-        ? (showTenant(world, name) ?? noTenant(name))
+        ? (withUngranted(world, showTenant(world, name)) ?? noTenant(name))
         : reject("forbidden", "you see only your own tenant", `aether tenant show ${tenantOf(caller)}`),
   }),
   set: route({
@@ -77,6 +80,11 @@ export const tenantRoutes = routeGroup("tenants", "Who shares the cluster, and h
     command: (_world, { params }) => RemoveTenant.unparsed(params.name, {}),
   }),
 });
+
+function withUngranted(world: World, shown: TenantShown | undefined): TenantShown | undefined {
+  const ungranted = shown === undefined ? [] : ungrantedOf(world, shown.name);
+  return shown && ungranted.length > 0 ? { ...shown, ungranted } : shown;
+}
 
 function showTenant(world: World, name: string): TenantShown | undefined {
   const stored = world.get(tenants, name);

@@ -11,6 +11,7 @@ import type { World } from "../kernel/world.ts";
 import { actorRefusal } from "../operator/decide.ts";
 import { PlacementRetired } from "../placement/events.ts";
 import { reactionRefusal } from "../secret/announce.ts";
+import { templateGrantRefusal } from "../tenant/grants.ts";
 import { specRefusal } from "../tenant/policy.ts";
 import { noTenant, tenants } from "../tenant/state.ts";
 import { backupPolicyRefusal } from "../volume-job/policy-refusal.ts";
@@ -123,8 +124,18 @@ function tenantRefusal(world: World, actor: Identity, id: string, spec: Workload
     return reject("conflict", `the name ${id} is taken`, "choose another with --name");
   if (row === undefined && world.countBy(workloads, "tenant", tenant) >= tenantWorkloadsMax)
     return reject("too_large", `a tenant has at most ${tenantWorkloadsMax} workloads`, "purge some first");
-  return specRefusal(world, actor, spec);
+  return (
+    specRefusal(world, actor, spec) ??
+    (row === undefined && world.get("app-service", id) === undefined ? usedNameRefusal(world, actor, id) : null) ??
+    templateGrantRefusal(world, actor, id, spec.template)
+  );
 }
+
+/** Workloads without a tenant resolve all names, so a tenant would get the clients of one that is not there yet, or no more. */
+export const usedNameRefusal = (world: World, actor: Identity, name: string): Rejection | null =>
+  tenantOf(actor) !== undefined && world.by(workloads, "uses", name).some(({ row }) => row.spec.tenant === undefined)
+    ? reject("conflict", `the name ${name} is taken`, "choose another")
+    : null;
 
 function refusalOf(world: World, actor: Identity, id: string, spec: WorkloadSpec, beforeUpload: boolean): Rejection | null {
   const row = world.get(workloads, id)?.row;

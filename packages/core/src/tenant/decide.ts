@@ -12,13 +12,15 @@ import { secrets } from "../secret/state.ts";
 import { workloads } from "../workload/state.ts";
 import { RemoveTenant, SetTenant } from "./commands.ts";
 import { TenantRemoved, TenantSet } from "./events.ts";
+import { grantsRefusal } from "./grants.ts";
 import { tenants } from "./state.ts";
 
 export const tenantRules = [
   SetTenant.decidedBy((world, { id, tenant }) => {
     const holder = world.by(tenants, "vlan", String(tenant.vlan)).find((other) => other.id !== id);
     if (holder !== undefined) return reject("conflict", `tenant ${holder.id} has VLAN ${tenant.vlan}`, "choose another number");
-    return { events: isSameJson(world.get(tenants, id)?.row, tenant) ? [] : [TenantSet.of(id, { tenant })] };
+    if (isSameJson(world.get(tenants, id)?.row, tenant)) return { events: [] };
+    return grantsRefusal(world, id, tenant) ?? { events: [TenantSet.of(id, { tenant })] };
   }),
   RemoveTenant.decidedBy((world, { id }) => {
     if (world.get(tenants, id) === undefined) return reject("not_found", `there is no tenant ${id}`, "see: aether tenant list");

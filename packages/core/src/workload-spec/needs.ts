@@ -30,6 +30,9 @@ export const hasNameSettings = ({ uses, dns }: Template): boolean => uses !== un
 /** Nodes give these to instances. They lie below the ports that Linux gives to outgoing connections. */
 export const dynamicPorts = [20_000, 32_000] as const;
 
+/** The resolver's, for an agent that cannot have port 53. It lies below the ports that workloads get. */
+export const unprivilegedDnsPort = 10_053;
+
 export const portKey = (port: number, protocol: string): string => `${port}/${protocol === "udp" ? "udp" : "tcp"}`;
 
 /** A relative path names a file that the workload brings. */

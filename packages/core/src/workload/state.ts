@@ -4,6 +4,7 @@ import { foreignEvent, type EventContext } from "../kernel/event.ts";
 import type { Table } from "../kernel/world.ts";
 import { artifactsOf } from "../workload-spec/artifacts.ts";
 import { repositorySecretsOf } from "../workload-spec/backup.ts";
+import { portKey } from "../workload-spec/needs.ts";
 import { secretPathsOf } from "../workload-spec/secrets.ts";
 import type { Template, WorkloadSpec } from "../workload-spec/spec.ts";
 import type { Staged, WorkloadEvent, WorkloadReleased } from "./events.ts";
@@ -35,7 +36,7 @@ const removedKeptMs = 7 * 86_400_000;
 
 export const workloads: Table<
   WorkloadRow,
-  "application" | "artifact" | "backupSecret" | "secret" | "service" | "tenant" | "type" | "uses"
+  "application" | "artifact" | "backupSecret" | "port" | "secret" | "service" | "tenant" | "type" | "uses"
 > = {
   name: "workload",
   indexes: {
@@ -45,6 +46,13 @@ export const workloads: Table<
         each == null ? [] : artifactsOf(each.template).map(({ digest }) => digest),
       ),
     backupSecret: ({ spec }) => repositorySecretsOf(spec.backup, spec.tenant),
+    port: ({ spec, earlier }) => [
+      ...new Set(
+        [spec, ...earlier].flatMap(({ template }) =>
+          template.ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol))),
+        ),
+      ),
+    ],
     secret: ({ spec, earlier }) => [
       ...new Set([spec, ...earlier].flatMap(({ template }) => secretPathsOf(template, spec.tenant))),
     ],

@@ -175,7 +175,7 @@ describe("a scheduled job", () => {
 
   it("belongs to the application's tenant, under its policy", async () => {
     const site = new Site();
-    const policy = { kinds: ["process"], pools: ["default"], priorityMax: 50 };
+    const policy = { kinds: ["process"], pools: ["default"], priorityMax: 50, hosts: ["*.example.com"] };
     site.must("SetTenant", "acme", { tenant: { quota: {}, vlan: null, policy } });
     expect(site.refusal(site.command(`${serviceText(1)}${nightly(1)}priority = 90`), ann)).toMatch(/^forbidden.*priority/);
     expect(site.refusal(site.command(serviceText(1) + nightly(1)), ann)).toBe("accepted");

@@ -199,7 +199,7 @@ describe("a tenant's people", () => {
 
   it("deploy within their policy, and find nothing of others", async () => {
     const site = new Site();
-    const policy = { kinds: ["process"], pools: ["default"], priorityMax: 50 };
+    const policy = { kinds: ["process"], pools: ["default"], priorityMax: 50, hosts: ["*.example.com"] };
     site.must("SetTenant", "shop", { tenant: { quota: {}, vlan: null, policy } });
     site.must("SetTenant", "blog", { tenant: { quota: {}, vlan: null } });
     expect(site.refusal(site.command(serviceText(1)), bob)).toMatch(/may not use the kind process/);

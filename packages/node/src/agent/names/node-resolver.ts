@@ -4,6 +4,7 @@ import { mkdirSync, statSync } from "node:fs";
 import { BlockList, isIPv4 } from "node:net";
 import { join } from "node:path";
 import { addressText, isLoopback, type HostPort } from "@aether/core/kernel/address";
+import { unprivilegedDnsPort } from "@aether/core/workload-spec/needs";
 import type { AgentFolder } from "../folder.ts";
 import type { AgentPorts } from "../ports.ts";
 import { remount, strictMountLines } from "../runtime/resolver-mounts.ts";
@@ -32,9 +33,7 @@ export interface NodeResolverOptions {
 const [resolvConf, nsswitchConf] = ["/etc/resolv.conf", "/etc/nsswitch.conf"];
 /** Where systemd-resolved and NetworkManager name the servers behind their stubs. */
 const behindStubs = ["/run/systemd/resolve/resolv.conf", "/run/NetworkManager/no-stub-resolv.conf"];
-/** For an agent that cannot have port 53. It lies below the ports that workloads get. */
-const unprivilegedPort = 10_053;
-const withoutPort = `workloads keep the node's resolv.conf; the resolver is on port ${unprivilegedPort}`;
+const withoutPort = `workloads keep the node's resolv.conf; the resolver is on port ${unprivilegedDnsPort}`;
 const subnetsFile = "container-subnets.json";
 
 export class NodeResolver {
@@ -110,7 +109,7 @@ export class NodeResolver {
   /** A workload could not listen on port 53 of all addresses beside the agent. */
   #leavePortTo(tasks: readonly Task[]): void {
     if (this.#port !== dnsPort || !tasks.some(({ template }) => template.ports.some(({ host }) => host === dnsPort))) return;
-    this.#port = unprivilegedPort;
+    this.#port = unprivilegedDnsPort;
     this.#o.log.warn("resolver-port-taken", { why: "a workload has port 53", next: withoutPort });
   }
 
@@ -178,7 +177,7 @@ export class NodeResolver {
       const resolver = { zone: this.#o.zone, forwarder: this.#forwarder, tenantAt };
       const listener = await listen(host, this.#port, resolver).catch((error: unknown) => {
         if (process.getuid?.() === 0) this.#o.log.warn("resolver-port-taken", { why: reasonOf(error), next: withoutPort });
-        return listen(host, unprivilegedPort, resolver);
+        return listen(host, unprivilegedDnsPort, resolver);
       });
       this.#o.log.info("resolver-listening", { address: addressText(listener) });
       return listener;
