@@ -53,7 +53,7 @@ function warnOfIdentity({ plan: { cloud }, steps }: Bootstrap): void {
   if (cloud === null || machineOf(cloud, { zone: zonesOf(cloud)[0] ?? "", size: cloud.instanceType }).identity === undefined)
     return;
   steps.warn(
-    `workloads on members can use the machines' identity at ${cloud.provider}; for code that you do not trust, apply ` +
+    `a workload that runs as root on a member can use the machine's identity at ${cloud.provider}; for code that you do not trust, apply ` +
       "[members] agents = false, then: aether cluster scale --agents 1",
   );
 }

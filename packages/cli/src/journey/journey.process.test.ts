@@ -5,6 +5,7 @@
 import { createHash, createHmac } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { BackupTaken } from "../context/api.ts";
 import { makeTestBundle } from "../testing/releases.ts";
@@ -13,6 +14,8 @@ import { Journey } from "./testing/journey.ts";
 import { Visitor, type Visit } from "./testing/visitor.ts";
 
 const patiently = { timeout: 150_000, interval: 200 };
+/** Long enough for every lease to end. `AETHER_TESTS=all` takes five minutes. */
+const outageMs = process.env["AETHER_TESTS"] === "all" ? 300_000 : 40_000;
 const hasDigest = (algorithm: string) => (visit: Visit) =>
   visit.digest === createHash(algorithm).update(visit.text).digest("hex");
 const isSigned = (key: string) => (visit: Visit) =>
@@ -54,7 +57,7 @@ async function forgiveOutage(): Promise<void> {
 
 /** A step may lose no request, and no acknowledged write. */
 function step(title: string, act: () => Promise<void>): void {
-  it(title, { timeout: 400_000 }, async () => {
+  it(title, { timeout: 400_000 + outageMs }, async () => {
     if (hasFailed) throw new Error("an earlier step has failed");
     hasFailed = true;
     await act();
@@ -193,6 +196,26 @@ function failures(): void {
     await journey.killNode(node);
     await forgiveOutage();
     await expect.poll(apiSlots, patiently).toEqual(["0", "1"]);
+    await forgiveOutage();
+    await journey.aether("cluster start");
+  });
+
+  step("two members die, and then the third; a killed instance and a killed proxy come back meanwhile", async () => {
+    const [first = "", second = "", third = ""] = ["n1", "n2", "n3"].toSorted((a, b) => Number(a === home) - Number(b === home));
+    const other = new Visitor(await journey.entranceOf(first));
+    await Promise.all([first, second].map((name) => journey.operator.killMember(name)));
+    await sleep(outageMs / 2);
+    await nextVisits(10);
+    await journey.operator.killMember(third);
+    await sleep(outageMs / 2);
+    await other.leave();
+    expect([...visitor.lost, ...other.lost]).toEqual([]);
+    // Their open requests die with them.
+    journey.killProxy(home);
+    journey.killInstances("api");
+    await forgiveOutage();
+    await expect.poll(apiSlots, patiently).toEqual(["0", "1"]);
+    await untilAll(isSigned("second"));
     await forgiveOutage();
     await journey.aether("cluster start");
   });

@@ -43,6 +43,9 @@ Environment:
   AETHER_WORKLOAD_USER
                       the user of processes that name none; default: the
                       agent's own. Aether's systemd units set it to nobody
+  AETHER_WORKLOAD_DENY
+                      IP addresses or networks, with commas between them, that
+                      workloads cannot reach. It needs systemd and cgroup v2
   AETHER_DNS_UPSTREAM where workloads' other names are resolved: up to three of
                       IP[:PORT] with commas, or none; default: /etc/resolv.conf
   AETHER_DNS_PORT     the port of the node's resolver; default: 53. With another,

@@ -1,10 +1,12 @@
 /** The guestbook's operator, on the cluster of `npm start`: a copy of the application's folder to edit, and the ways to harm the cluster. */
 import { execFileSync } from "node:child_process";
-import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
 import { join } from "node:path";
 import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
 import type { EntranceShown } from "@aether/core/entrance/routes";
+import { ProxyFolder } from "@aether/node/agent/entrance/proxy-folder";
+import { isAlive, parseProcess, signalGroup } from "@aether/node/agent/runtime/processes";
 import { endWorkIn } from "@aether/node/configuration/agent-folder";
 import { parse, stringify } from "smol-toml";
 import { expect } from "vitest";
@@ -25,7 +27,6 @@ export class Journey {
     const { uid, username } = userInfo();
     Object.assign(this.operator.env, { DB_USER: uid === 0 ? "nobody" : username, DB_PROGRAMS: postgresPrograms });
     await this.aether(`cluster bootstrap --config ${this.operator.file}`);
-    await this.aether("entrance open --all");
   }
 
   /** Resolves with all that it has printed. */
@@ -66,12 +67,28 @@ export class Journey {
 
   leader = async (): Promise<string> => (await this.operator.json<{ leader: string }>("cluster", "status")).leader;
 
+  killProxy(node: string): void {
+    const guard = new ProxyFolder(this.#dataOf(node)).leaderOf("proxy");
+    expect(isAlive(guard)).toBe(true);
+    signalGroup(guard, "SIGKILL");
+  }
+
+  /** All that run of this service, with their children. */
+  killInstances(service: string): void {
+    const files = globSync(join(this.#dataOf("*"), "tasks", `${service}-r*`, "pid"));
+    const running = files.map((file) => parseProcess(readFileSync(file, "utf8"))).filter(isAlive);
+    expect(running).not.toEqual([]);
+    for (const target of running) signalGroup(target, "SIGKILL");
+  }
+
   /** Its member, its agent, its proxy and all that runs there. */
   async killNode(name: string): Promise<void> {
     const agent = this.operator.instances("agent-instances").find((one) => one.name === name)?.process;
     if (!agent) throw new Error(`${name} has no agent`);
     signalProcess(agent, "SIGKILL");
     await Promise.all([awaitEnd(agent, 10_000), this.operator.killMember(name)]);
-    await endWorkIn(join(this.operator.clusterFolder, "agents", name, "data"), "kill");
+    await endWorkIn(this.#dataOf(name), "kill");
   }
+
+  #dataOf = (node: string): string => join(this.operator.clusterFolder, "agents", node, "data");
 }

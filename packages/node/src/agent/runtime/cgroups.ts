@@ -88,14 +88,26 @@ export const endService = (dataDir: string): void => killAll(serviceCgroup(dataD
 const nameOf = (dataDir: string): string => `aether-work-${hash("sha256", dataDir).slice(0, 12)}`;
 const serviceCgroup = (dataDir: string): string => join(mount, "system.slice", `${nameOf(dataDir)}.service`);
 
+/** Of the unit that holds the workloads. `denied`: addresses, with commas between them, that the kernel keeps them from. */
+export function workUnitProperties(ownUnit: string | undefined, denied = ""): readonly string[] {
+  return [
+    "Description=Aether workloads",
+    "Type=exec",
+    "Delegate=yes",
+    "TasksMax=infinity",
+    `CPUWeight=${weight}`,
+    `IOWeight=${weight}`,
+    // At a shutdown the agent ends first, or it would take the end of its workloads for their own.
+    ...(ownUnit?.startsWith("aether") === true ? [`Before=${ownUnit}`, "After=network.target"] : []),
+    ...(denied === "" ? [] : [`IPAddressDeny=${denied.replaceAll(",", " ")}`]),
+  ];
+}
+
 /** A cgroup that passes controllers on takes no process, so systemd could not restart an agent whose own unit held the workloads. */
 function delegatedService(dataDir: string): string | null {
   const cgroup = serviceCgroup(dataDir);
-  const properties = ["Description=Aether workloads", "Type=exec", "Delegate=yes", "TasksMax=infinity"];
-  // At a shutdown the agent ends first, or it would take the end of its workloads for their own.
   const ownUnit = /([\w.-]+\.service)$/m.exec(textIn("/proc/self/cgroup"))?.[1];
-  if (ownUnit?.startsWith("aether") === true) properties.push(`Before=${ownUnit}`, "After=network.target");
-  const options = [...properties, `CPUWeight=${weight}`, `IOWeight=${weight}`].map((one) => `--property=${one}`);
+  const options = workUnitProperties(ownUnit, process.env["AETHER_WORKLOAD_DENY"]).map((one) => `--property=${one}`);
   if (!existsSync(cgroup))
     spawnSync("systemd-run", ["--collect", `--unit=${nameOf(dataDir)}`, ...options, "sleep", "infinity"], { timeout: 10_000 });
   if (!make(join(cgroup, "shims"))) return null;
