@@ -1,6 +1,7 @@
 /** What each agent should see at each index: a scan of the committed rows, without the product's indexes and renderers. */
 import { agentAddressOf, agentLevel } from "@aether/core/agent-protocol/endpoint";
 import { agents } from "@aether/core/agent/state";
+import { theCluster } from "@aether/core/cluster/state";
 import { generations } from "@aether/core/generation/state";
 import { canonicalJson } from "@aether/core/kernel/canonical-json";
 import type { World } from "@aether/core/kernel/world";
@@ -30,6 +31,7 @@ export class ExpectedViews {
     for (const { id, row } of world.all(members))
       if (row.address !== null && !row.left)
         common[`node/${id}`] = { address: row.address, agentAddresses: [agentAddressOf(row.address)] };
+    const isLevel6 = (theCluster(world)?.row.featureLevel ?? 1) >= 6;
     const allJobs = [...world.all(jobs)];
     for (const { id: name, row: own } of world.all(agents)) {
       const things = { ...common };
@@ -39,6 +41,8 @@ export class ExpectedViews {
         carries: ["joining", "on-duty"].includes(own.duty) || own.evacuating,
         since: own.since.index,
         boot: own.report?.stamp.boot ?? null,
+        ...(isLevel6 && own.handover !== null && { handover: true }),
+        ...(isLevel6 && own.report?.state.warnings?.some((each) => each.name === "name-shared") === true && { shared: true }),
         ...(own.report?.state.watchdog && { watchdog: own.report.state.watchdog }),
       };
       for (const { id, row } of allJobs) if (row.node === name) things[`job/${id}`] = row.needs > agentLevel ? refusal : row.text;
