@@ -31,6 +31,6 @@ it.skipIf(!canRunGuestbook)("the tutorial can be typed word for word", { timeout
     const told = `${text}\n${printed.join("\n")}\n`;
     expect(code, told).toBe(exitCode);
     expect(prints && names.firstMissing(prints, printed), told).toBeNull();
-    if (/^(export|cd) /.test(text)) definitions.push(text);
+    if (/^(export|cd) /.test(text)) definitions.push(`{ ${text}; } 2>/dev/null`);
   }
 });

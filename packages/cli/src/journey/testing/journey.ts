@@ -15,8 +15,10 @@ import { guestbookFolder, postgresPrograms } from "./guestbook.ts";
 
 type Table = Record<string, unknown>;
 
+const startFile = readFileSync(join(guestbookFolder, "../../clusters/start.toml"), "utf8");
+
 export class Journey {
-  readonly operator = new Operator("local", readFileSync(join(guestbookFolder, "../../clusters/start.toml"), "utf8"));
+  readonly operator = new Operator("local", `${startFile}\n[members]\nagents = true\nentrances = true\n`);
   readonly folder = join(this.operator.folder, "guestbook");
   readonly blueprint = join(this.folder, "blueprint.toml");
 
