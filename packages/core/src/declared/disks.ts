@@ -4,8 +4,9 @@ import { diskIds, stableIdOf } from "../hardware/identity.ts";
 import { holdsData, isFixedDisk } from "../hardware/facts.ts";
 import type { Disk } from "../hardware/inventory.ts";
 import { bytesText } from "../text/bytes-text.ts";
+import { doubtAbout, guardRemedy, guards } from "./disk-guards.ts";
 import type { DiskLayout, DiskPolicy, Wipe } from "./objects.ts";
-import { checked, checksOf, checkText, diskTraits, selects } from "./traits.ts";
+import { checked, checksOf, checkText, diskTraits, selects, type DiskHints } from "./traits.ts";
 
 export interface PinnedDisk {
   /** "wwn:…", "serial:…" or "path:…": no other disk of the machine has it. */
@@ -14,7 +15,7 @@ export interface PinnedDisk {
 }
 
 export interface DiskFault {
-  readonly fault: "no-disk" | "several-disks" | "no-stable-id" | "too-small";
+  readonly fault: "no-disk" | "several-disks" | "no-stable-id" | "too-small" | "unclear-guard";
   readonly message: string;
   readonly hint: string;
 }
@@ -42,7 +43,7 @@ export function resolveRootDisk(policy: DiskPolicy, disks: readonly Disk[]): Pin
     return { fault: "several-disks", message, hint: "add a hint to `root` in the disk policy that only one of them meets" };
   }
   const needed = bytesNeeded(policy.layout);
-  if (disk.bytes >= needed) return pin(disk, disks);
+  if (disk.bytes >= needed) return guardFault(policy.protect, disk, disks) ?? pin(disk, disks);
   const message = `the layout needs ${bytesText(needed)}, more than ${diskText(disk)}`;
   return { fault: "too-small", message, hint: "change `layout` or `root` in the disk policy" };
 }
@@ -58,19 +59,26 @@ export function planAround(policy: DiskPolicy, root: PinnedDisk, disks: readonly
   const barred = untouched.get(root.disk);
   if (barred !== undefined)
     return { fault: "no-disk", message: `its system is on ${root.disk.name}, and ${barred}`, hint: "check the disk policy" };
-  // What is kept on one path is kept on all.
-  const kept = new Set(disks.filter((disk) => entryFor(policy, disk)?.wipe === "keep").map(deviceOf));
+  const unclear = guardFault(policy.protect, root.disk, disks);
+  if (unclear !== undefined) return unclear;
+  const kept = keptOf(policy, disks);
   const others: DiskWipe[] = [];
   for (const disk of disks) {
     const wipe = disk === root.disk || untouched.has(disk) || kept.has(deviceOf(disk)) ? "keep" : wipeOf(policy, disk);
     if (wipe === "keep") continue;
-    const pinned = pin(disk, disks);
+    const pinned = guardFault(guardsOf(policy, disk), disk, disks) ?? pin(disk, disks);
     if ("fault" in pinned) return pinned;
     others.push({ ...pinned, wipe, holdsData: holdsData(disk) });
   }
   const first = { ...root, wipe: policy.wipe.root, holdsData: holdsData(root.disk) };
   return { root, wipes: [first, ...others.toSorted((a, b) => (a.id < b.id ? -1 : 1))] };
 }
+
+/** Whether a disk other than the root is protected or kept, or may be. For the installer, whose plan an older leader may have made. */
+export const isSpared = (policy: DiskPolicy, disk: Disk, disks: readonly Disk[]): boolean =>
+  untouchedOf(policy, disks).has(disk) ||
+  keptOf(policy, disks).has(deviceOf(disk)) ||
+  guardFault(guardsOf(policy, disk), disk, disks) !== undefined;
 
 /** For each disk, all that speaks against it as the root disk. */
 export function explainDisks(
@@ -91,9 +99,30 @@ export const diskText = (disk: Disk): string =>
 /** A disk on two paths is listed twice, and the hints may name only one of them. */
 const deviceOf = (disk: Disk): string | Disk => diskIds(disk).find((id) => id.startsWith("wwn:")) ?? disk;
 
+/** What is kept on one path is kept on all. */
+const keptOf = (policy: DiskPolicy, disks: readonly Disk[]): ReadonlySet<string | Disk> =>
+  new Set(disks.filter((disk) => entryFor(policy, disk)?.wipe === "keep").map(deviceOf));
+
+/** Those that would spare the disk if they meant it: an entry counts only before the first that matches. */
+function guardsOf(policy: DiskPolicy, disk: Disk): readonly DiskHints[] {
+  const [entries, first] = [policy.wipe.disks, entryFor(policy, disk)];
+  const earlier = first === undefined ? entries : entries.slice(0, entries.indexOf(first));
+  return [...policy.protect, ...earlier.filter(({ wipe }) => wipe === "keep").map(({ match }) => match)];
+}
+
+function guardFault(all: readonly DiskHints[], disk: Disk, disks: readonly Disk[]): DiskFault | undefined {
+  const [doubt] = all.flatMap((hints) => doubtAbout(hints, disk, disks) ?? []);
+  if (doubt === undefined) return undefined;
+  return {
+    fault: "unclear-guard",
+    message: `a hint that spares disks is unclear: ${doubt}`,
+    hint: `in the disk policy, ${guardRemedy}`,
+  };
+}
+
 /** The disks that are never chosen or wiped, and why. */
 function untouchedOf({ protect }: DiskPolicy, disks: readonly Disk[]): ReadonlyMap<Disk, string> {
-  const protectedKeys = new Set(disks.filter((disk) => protect.some((hints) => selects(diskTraits, hints, disk))).map(deviceOf));
+  const protectedKeys = new Set(disks.filter((disk) => protect.some((hints) => guards(hints, disk))).map(deviceOf));
   const untouched = new Map<Disk, string>();
   for (const disk of disks) {
     if (disk.bootMedium) untouched.set(disk, "the installer was booted from it");
@@ -110,7 +139,8 @@ const namesOneDisk = ({ serial, wwn, wwnWithExtension, byPath }: DiskPolicy["roo
     return expression?.negated === false && (expression.operator === "s==" || expression.operator === "<or>");
   });
 
-const entryFor = ({ wipe }: DiskPolicy, disk: Disk) => wipe.disks.find(({ match }) => selects(diskTraits, match, disk));
+const entryFor = (policy: DiskPolicy, disk: Disk) =>
+  policy.wipe.disks.find(({ match, wipe }) => (wipe === "keep" ? guards(match, disk) : selects(diskTraits, match, disk)));
 
 function wipeOf(policy: DiskPolicy, disk: Disk): Wipe {
   const entry = entryFor(policy, disk);

@@ -20,6 +20,7 @@ import {
   faultIf,
   type Fault,
 } from "./keys.ts";
+import { unreadableGuards } from "./disk-guards.ts";
 import { diskHints, fromMetal3, nicSelector } from "./traits.ts";
 
 export const ipAddress = spelled((text) => {
@@ -152,6 +153,13 @@ const diskPolicyKeys = table({
 export type DiskPolicy = typeof diskPolicyKeys.schema.Type;
 export const diskPolicy = {
   ...withCheck(diskPolicyKeys, layoutFaults),
+  check: (policy: DiskPolicy): readonly Fault[] => [
+    ...layoutFaults(policy),
+    ...policy.protect.flatMap((hints, at) => unreadableGuards(hints, ["protect", at])),
+    ...policy.wipe.disks.flatMap((entry, at) =>
+      entry.wipe === "keep" ? unreadableGuards(entry.match, ["wipe", "disks", at, "match"]) : [],
+    ),
+  ],
   aliases: { rootDeviceHints: { key: "root", entry: fromMetal3 } },
 };
 export type DiskLayout = DiskPolicy["layout"];

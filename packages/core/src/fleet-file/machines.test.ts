@@ -100,7 +100,7 @@ describe("disks", () => {
   const data = { state: "unknown", table: null, signatures: [] } as const;
   const [ssd, hdd] = [aDisk({ serial: "S" }), aDisk({ name: "/dev/sdb", serial: "H", rotational: true, content: data })];
   const [stick, medium] = [aDisk({ serial: "U", removable: true }), aDisk({ serial: "B", bootMedium: true })];
-  const paths = ["p1", "p2"].map((byPath) => aDisk({ wwn: "0x5", byPath, rotational: true }));
+  const paths = ["pci-1", "pci-2"].map((byPath) => aDisk({ wwn: "0x5", byPath, rotational: true }));
   const root = "root.rotational = false\n";
 
   it.each<[string, string, readonly Disk[], unknown]>([
@@ -133,7 +133,7 @@ describe("disks", () => {
     ["a pattern chooses no stick", 'root.serial = "<glob> *"', [stick], "no-disk"],
     [
       "kept on one path",
-      `${root}wipe = { others = "erase", disks = [{ match.by_path = "p1", wipe = "keep" }] }`,
+      `${root}wipe = { others = "erase", disks = [{ match.by_path = "pci-1", wipe = "keep" }] }`,
       [ssd, ...paths],
       ["serial:S metadata"],
     ],
@@ -143,7 +143,7 @@ describe("disks", () => {
       [ssd, hdd],
       ["serial:S metadata"],
     ],
-    ["on every path", 'protect = [{ by_path = "p1" }]\nwipe.others = "erase"', [ssd, ...paths], ["serial:S metadata"]],
+    ["on every path", 'protect = [{ by_path = "pci-1" }]\nwipe.others = "erase"', [ssd, ...paths], ["serial:S metadata"]],
   ])("%s", (_title, policy, disks, expected) => {
     const plan = planDisks(fleetIn(`[disk_policies.p]\n${policy}`).diskPolicies!["p"]!, disks);
     expect(

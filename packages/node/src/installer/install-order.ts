@@ -3,8 +3,8 @@ import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { diskText, resolveRootDisk } from "@aether/core/declared/disks";
-import { diskTraits, selects } from "@aether/core/declared/traits";
+import { doubtAbout, guards } from "@aether/core/declared/disk-guards";
+import { diskText, isSpared, resolveRootDisk } from "@aether/core/declared/disks";
 import { systemDigest, type Order } from "@aether/core/install-protocol/calls";
 import type { InstallPlan } from "@aether/core/install-protocol/objects";
 import { espFiles, replaceFile } from "../agent/boot/esp.ts";
@@ -46,11 +46,7 @@ export async function install(bench: Bench, { plan, assignment, secrets }: Order
     await returnAfterPowerCut(bench, disks);
     await step("partition", `partitioning ${diskText(disk.facts)}`, () => partition(bench, driver, root));
     await step("wipe", "clearing older systems", async (progress) => {
-      await disableOlderSystems(
-        bench,
-        plan,
-        disks.filter((other) => other !== disk),
-      );
+      await disableOlderSystems(bench, plan, disks, disk);
       for (const other of others) await wipeDisk(bench, other, progress);
       if (root.wipe !== "erase") return;
       await confirmDisk(box, root);
@@ -90,6 +86,13 @@ async function check(
   const [root, ...others] = resolveWipes(plan, disks, reported.splice(0));
   if (root === undefined || id !== plan.root || plan.wipes[0]?.id !== id)
     throw new InstallFault(`the root hints no longer choose ${plan.root}`, "check the disks, and boot the machine again");
+  const all = disks.map(({ facts }) => facts);
+  const spared = others.find((other) => isSpared(plan.diskPolicy, other.disk.facts, all));
+  if (spared !== undefined)
+    throw new InstallFault(
+      `the disk policy spares ${spared.disk.facts.name}, which the plan wipes`,
+      "check the policy, and boot the machine again",
+    );
   if (targetOf(box.root, "sys/firmware/efi") === "")
     throw new InstallFault("the machine was not started by UEFI", "turn off legacy boot (CSM) in the firmware");
   const macs = findCards(box.root).map(({ mac }) => mac);
@@ -141,11 +144,20 @@ async function partition({ box, origin, say }: Bench, driver: SystemDriver, root
 const clusterOption = ({ sectorBytes }: FoundDisk): readonly string[] => (sectorBytes > 512 ? ["-s", "1"] : []);
 
 /** Aether's only: other systems are not this installer's to touch. */
-async function disableOlderSystems({ box, say }: Bench, { diskPolicy }: InstallPlan, disks: readonly FoundDisk[]): Promise<void> {
-  for (const disk of disks) {
+async function disableOlderSystems(
+  { box, say }: Bench,
+  { diskPolicy }: InstallPlan,
+  disks: readonly FoundDisk[],
+  root: FoundDisk,
+): Promise<void> {
+  const all = disks.map(({ facts }) => facts);
+  for (const disk of disks.filter((other) => other !== root)) {
     const { facts } = disk;
     if (aetherEsp(disk) === undefined) continue;
-    const isBarred = facts.bootMedium || facts.readOnly || diskPolicy.protect.some((hints) => selects(diskTraits, hints, facts));
+    const mayBeProtected = diskPolicy.protect.some(
+      (hints) => guards(hints, facts) || doubtAbout(hints, facts, all) !== undefined,
+    );
+    const isBarred = facts.bootMedium || facts.readOnly || mayBeProtected;
     const older = `the older system on ${facts.name}`;
     if (isBarred) say(`${older} is protected, and stays bootable`);
     else

@@ -139,6 +139,15 @@ describe.skipIf(!hasDiskTools)("an installation", () => {
     expect(await reboot(box)).toBe("Aether");
   });
 
+  it("writes nothing if an earlier plan wipes a disk that its policy protects", async () => {
+    const box = new FileBox();
+    const [system, before] = [box.system(), [box.digestOf("vda"), box.digestOf("vdb")]];
+    const wipes = ["A", "B"].map((serial) => ({ id: `serial:${serial}`, wipe: "erase" as const }));
+    const plan = withPolicy(planFor(system, "A", { wipes }), { protect: [{ name: "/dev/disk/by-id/virtio-B" }] });
+    await expect(box.install(system, plan)).rejects.toThrow("the disk policy spares /dev/vdb");
+    expect([box.digestOf("vda"), box.digestOf("vdb")]).toEqual(before);
+  });
+
   it("erases what the plan lists, and spares a protected older system", async () => {
     const box = new FileBox();
     const system = box.system();
@@ -146,7 +155,7 @@ describe.skipIf(!hasDiskTools)("an installation", () => {
     const before = box.digestOf("vdb");
     for (const offset of [100_000, 20 * mib, 70 * mib, 80 * mib - 50_000]) scribble(box, "vda", offset);
     const plan = planFor(system, "A", { wipes: [{ id: "serial:A", wipe: "erase" }] });
-    await box.install(system, withPolicy(plan, { protect: [{ serial: "s== B" }] }));
+    await box.install(system, withPolicy(plan, { protect: [{ name: "vdb" }] }));
     expect([holdsSecret(box, "vda"), box.digestOf("vdb")]).toEqual([false, before]);
 
     scribble(box, "vda", 70 * mib);
