@@ -57,7 +57,11 @@ export function resolvConf({ dns, search }: NetworkPlan, leased: string): string
   return [...servers, ...domains].map((line) => `${line}\n`).join("");
 }
 
-export function netplan({ cards, bondMode, vlan, mtu, static: fixed, dns, search }: NetworkPlan): object {
+/**
+ * `hasNetplan`: the system hands this to netplan. cloud-init applies no network at all if a card with `set-name` is missing
+ * (wait_for_physdevs), so the cards of a bond then get none. Its other renderers need it: older ones find a bond's cards by name.
+ */
+export function netplan({ cards, bondMode, vlan, mtu, static: fixed, dns, search }: NetworkPlan, hasNetplan = false): object {
   const link = mtu === null ? {} : { mtu };
   const gateway = fixed?.gateway ?? null;
   const addresses = {
@@ -71,7 +75,7 @@ export function netplan({ cards, bondMode, vlan, mtu, static: fixed, dns, search
   const names = cards.map((_, at) => `lan${at}`);
   const card = (at: number): object => ({
     match: { macaddress: cards[at] },
-    "set-name": names[at],
+    ...(!(hasNetplan && bondMode !== null) && { "set-name": names[at] }),
     ...link,
     // A bond works with one card missing, so the boot does not wait for each.
     ...(bondMode === null ? untagged : { optional: true }),

@@ -111,11 +111,13 @@ const validators = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache
 const checkSeeds = `
 import glob, json, sys, yaml
 from cloudinit.config import schema
-from cloudinit.net import netplan, network_state
+from cloudinit.net import extract_physdevs, netplan, network_state
 for seed in glob.glob("seed*"):
     user = yaml.safe_load(open(seed + "/user-data"))
     schema.validate_cloudconfig_schema(user, schema.get_schema(), strict=True)
-    state = network_state.parse_net_config_data(yaml.safe_load(open(seed + "/network-config")), skip_broken=False)
+    network = yaml.safe_load(open(seed + "/network-config"))
+    assert "bonds" not in network or extract_physdevs(network) == [], "cloud-init would give up without one card of the bond"
+    state = network_state.parse_net_config_data(network, skip_broken=False)
     open(seed + "/etc/netplan/50-cloud-init.yaml", "w").write(netplan.Renderer({"features": []})._render_content(state))
 json.dump(user, sys.stdout)`;
 
@@ -139,7 +141,7 @@ it.skipIf(!existsSync(join(validators, "usr/libexec/netplan/generate")))(
     const networks = changes.map((change) => ({ ...plan.network, ...change }));
     const identity = { hostName: "no", hostKey: makeHostKey(), agentFiles: [] };
     for (const [at, network] of networks.entries()) {
-      box.put(`seed${at}`, seedFiles({ ...plan, network }, identity, "uuid"));
+      box.put(`seed${at}`, seedFiles({ ...plan, network }, identity, "uuid", true));
       box.put(`seed${at}/etc/netplan`, {});
     }
     const read = box.tool([

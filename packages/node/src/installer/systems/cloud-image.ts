@@ -66,7 +66,7 @@ export async function cloudImage(target: Target, file: SystemFile): Promise<Syst
         };
         for (const name of agentProgram)
           await put(join(programFolder, name), await readFile(join(box.root, programFolder, name)));
-        for (const [name, text] of Object.entries(seedFiles(plan, identity, esp.uuid))) await put(name, text);
+        for (const [name, text] of Object.entries(seedFiles(plan, identity, esp.uuid, hasNetplan(table)))) await put(name, text);
       }),
     async makeBootable() {
       await writeTable(box, disk, [...table.partitions, esp], table.uuid);
@@ -74,6 +74,9 @@ export async function cloudImage(target: Target, file: SystemFile): Promise<Syst
     },
   };
 }
+
+/** The cloud images of Ubuntu and Debian use netplan, and are known by their ESP being partition 15. */
+const hasNetplan = ({ partitions }: Gpt): boolean => partitions.find(isEsp)?.number === 15;
 
 function checkDisks({ disk, kept }: Target): void {
   if (disk.sectorBytes !== 512)

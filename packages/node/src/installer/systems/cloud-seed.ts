@@ -13,7 +13,12 @@ export const agentProgram = ["bin/node", "package.json", "aetherd-agent.js", "ae
 const seedFolder = "/run/aether-seed";
 
 /** By path on the seed. `seedUuid` is the GUID of its partition. */
-export function seedFiles(plan: InstallPlan, identity: Identity, seedUuid: string): Readonly<Record<string, string>> {
+export function seedFiles(
+  plan: InstallPlan,
+  identity: Identity,
+  seedUuid: string,
+  hasNetplan = false,
+): Readonly<Record<string, string>> {
   const { hostName, hostKey, agentFiles } = identity;
   const userData = {
     hostname: hostName,
@@ -32,7 +37,7 @@ export function seedFiles(plan: InstallPlan, identity: Identity, seedUuid: strin
   return {
     "meta-data": yaml({ "instance-id": `aether-${plan.digest.slice(0, 16)}`, "local-hostname": hostName }),
     "user-data": `#cloud-config\n${yaml(userData)}`,
-    "network-config": yaml(netplan(plan.network)),
+    "network-config": yaml(netplan(plan.network, hasNetplan)),
     "first-boot.sh": firstBoot(identity),
     ...Object.fromEntries(agentFiles.map(({ content }, at) => [`identity/${at}`, content])),
   };
