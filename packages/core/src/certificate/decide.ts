@@ -1,3 +1,4 @@
+import { theCluster } from "../cluster/state.ts";
 import { reject } from "../kernel/command.ts";
 import { changedIds, type Controller } from "../kernel/controller.ts";
 import type { DomainEvent } from "../kernel/event.ts";
@@ -27,9 +28,10 @@ export const certificateRules = [
   PublishChallenge.decidedBy((world, { id, challenge }) =>
     ifWanted(world, id, events.CertificateChallenged.of(id, { challenge })),
   ),
-  FailCertificate.decidedBy((world, { id, issuer, message }) =>
-    ifWanted(world, id, events.CertificateFailed.of(id, { issuer, message })),
-  ),
+  FailCertificate.decidedBy((world, { id, issuer, message, retryAfterMs }) => {
+    const pause = retryAfterMs !== undefined && (theCluster(world)?.row.featureLevel ?? 1) >= 6 ? { retryAfterMs } : {};
+    return ifWanted(world, id, events.CertificateFailed.of(id, { issuer, message, ...pause }));
+  }),
   RenewCertificate.decidedBy((world, { id }) => ifWanted(world, id, events.CertificateRenewalOrdered.of(id, {}))),
   RecordCertificate.decidedBy((world, { id, source, sealed, issuer, notBefore, notAfter }) => {
     const row = world.get(certificates, id)?.row;

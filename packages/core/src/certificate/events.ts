@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../kernel/define.ts";
-import { diagnostic, Index, matching, text, Timestamp } from "../kernel/fields.ts";
+import { between, diagnostic, Index, matching, text, Timestamp } from "../kernel/fields.ts";
 
 const first = { v: 1, level: 4 } as const;
 
@@ -22,7 +22,10 @@ export const Challenge = Schema.Struct({
 /** The ACME server's directory, or "cluster" and the id of the cluster's key. */
 const Issuer = text(600);
 export const issued = { issuer: Issuer, notBefore: Timestamp, notAfter: Timestamp };
-export const failed = { issuer: Issuer, message: diagnostic(500) };
+/** Let's Encrypt's longest limits are by the week. */
+export const retryAfterMsMax = 7 * 86_400_000;
+/** `retryAfterMs`, from level 6: how long the issuer has asked to be left alone. */
+export const failed = { issuer: Issuer, message: diagnostic(500), retryAfterMs: Schema.optionalKey(between(1, retryAfterMsMax)) };
 
 export const CertificateWanted = defineEvent({ ...first, type: "HostCertificateWanted", fields: { wanted: Wanted } });
 export const CertificateChallenged = defineEvent({

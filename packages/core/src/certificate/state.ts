@@ -13,7 +13,13 @@ export interface CertificateRow extends Wanted {
   } | null;
   readonly challenge: CertificateView["challenge"];
   /** `count`: in a row, with this issuer. */
-  readonly failure: { readonly issuer: string; readonly message: string; readonly count: number; readonly at: number } | null;
+  readonly failure: {
+    readonly issuer: string;
+    readonly message: string;
+    readonly count: number;
+    readonly at: number;
+    readonly retryAfterMs?: number;
+  } | null;
   /** Renewals that were ordered, and whether the last is still to be done. */
   readonly orders: number;
   readonly isOrdered: boolean;
@@ -30,14 +36,29 @@ export const acmeAccountPath = "entrances/acme-account";
 /** Without the version or field of a reference. */
 export const pathOf = (reference: string): string => reference.replace(/[@#].*/s, "");
 
-/** Let's Encrypt allows five failed validations of a host in an hour (letsencrypt.org/docs/rate-limits). */
-const retryMs = (failures: number): number => Math.min(3_600_000, 30_000 * 4 ** (failures - 1));
+const [hourMs, dayMs] = [3_600_000, 86_400_000];
 
-/** When this issuer should be asked: at once, or in the last third of the certificate's life; later after a failure. */
-export function renewalAt({ issued, failure, isOrdered, revision }: CertificateRow, issuer: string): number {
+/**
+ * When this issuer should be asked: at once, in the last third of the certificate's life, or at `advisedAt` if that is sooner; later after a
+ * failure. Half of a short life, and the pauses, are from Let's Encrypt's integration guide.
+ */
+export function renewalAt(row: CertificateRow, issuer: string, advisedAt = Infinity): number {
+  const { issued, failure, isOrdered, revision } = row;
   const isCurrent = issued?.issuer === issuer && issued.revision === revision && !isOrdered;
-  const due = isCurrent ? issued.notAfter - Math.floor((issued.notAfter - issued.notBefore) / 3) : 0;
-  return Math.max(due, failure?.issuer === issuer ? failure.at + retryMs(failure.count) : 0);
+  const lifeMs = isCurrent ? issued.notAfter - issued.notBefore : 0;
+  const due = isCurrent ? Math.min(advisedAt, issued.notAfter - Math.floor(lifeMs / (lifeMs < 10 * dayMs ? 2 : 3))) : 0;
+  return Math.max(due, failure?.issuer === issuer ? failure.at + retryMs(row, failure) : 0);
+}
+
+/** Let's Encrypt allows five failed validations of a host in an hour, and pauses a host that goes on failing more than once a day. */
+function retryMs(
+  { source, issued }: CertificateRow,
+  { count, at, retryAfterMs = 0 }: NonNullable<CertificateRow["failure"]>,
+): number {
+  // A certificate that still serves gets more attempts as its end nears.
+  const leftMs = issued !== null && issued.notAfter > at ? issued.notAfter - at : Infinity;
+  const longestMs = source === "acme" ? Math.min(dayMs, Math.max(hourMs, Math.floor(leftMs / 4))) : hourMs;
+  return Math.max(retryAfterMs, Math.min(longestMs, 30_000 * 4 ** (count - 1)));
 }
 
 export function evolveCertificate(
@@ -65,11 +86,17 @@ export function evolveCertificate(
       };
     }
     case "HostCertificateFailed": {
-      const { issuer, message } = event;
+      const { issuer, message, retryAfterMs } = event;
       return {
         ...row,
         challenge: null,
-        failure: { issuer, message, count: row.failure?.issuer === issuer ? row.failure.count + 1 : 1, at },
+        failure: {
+          issuer,
+          message,
+          count: row.failure?.issuer === issuer ? row.failure.count + 1 : 1,
+          at,
+          ...(retryAfterMs !== undefined && { retryAfterMs }),
+        },
       };
     }
     case "HostCertificateRenewalOrdered":

@@ -209,7 +209,7 @@ describe("a host's certificate", () => {
       bench.try(command, leader);
   };
 
-  it("is renewed in its last third, later after failures, and its key goes with the route", () => {
+  it("is renewed at half of a short life, later after failures, and its key goes with the route", () => {
     routed("shop", null, { host: "shop.test", path: "/", tls: "acme" });
     sync("routing/shop");
     expect(renewalAt(rowOf(), "ca")).toBe(0);
@@ -218,7 +218,7 @@ describe("a host's certificate", () => {
       leader,
     );
     sync("secret/entrances/issued/shop.test");
-    expect([renewalAt(rowOf(), "ca"), renewalAt(rowOf(), "another")]).toEqual([6_000, 0]);
+    expect([renewalAt(rowOf(), "ca"), renewalAt(rowOf(), "another")]).toEqual([4_500, 0]);
     for (const _ of [1, 2]) bench.try({ type: "FailHostCertificate", id: "shop.test", issuer: "ca", message: "no" }, leader);
     expect(renewalAt(rowOf(), "ca") - (rowOf().failure?.at ?? 0)).toBe(120_000);
     bench.try({ type: "RemoveRouting", id: "shop" });

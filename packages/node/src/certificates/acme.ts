@@ -4,21 +4,38 @@ import type { IncomingHttpHeaders } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { calculateJwkThumbprint, FlattenedSign } from "jose";
 import { exchange } from "@aether/cloud/http/outbound";
-import type { AcmeServer } from "@aether/core/certificate/events";
+import { retryAfterMsMax, type AcmeServer } from "@aether/core/certificate/events";
 
 export interface AcmeOrder {
   readonly server: AcmeServer;
   /** PEM of a P-256 key. */
   readonly accountKey: string;
   readonly host: string;
+  /** The id of the certificate that this one follows (RFC 9773, 5). Such an order is free of Let's Encrypt's limits. */
+  readonly replaces?: string | undefined;
   /** Resolves when the entrances give this answer. */
   readonly publish: (challenge: { readonly token: string; readonly answer: string }) => Promise<void>;
   /** It must end the order within a time limit. */
   readonly signal: AbortSignal;
 }
 
+export class AcmeRefused extends Error {
+  readonly status: number;
+  /** 0 if the server names no time. */
+  readonly retryAfterMs: number;
+
+  constructor(message: string, { status, headers }: Pick<Reply, "status" | "headers">) {
+    super(message);
+    const asked = status === 429 || status === 503 ? (headers["retry-after"] ?? "") : "";
+    const ms = /^\d+$/.test(asked) ? 1_000 * Number(asked) : Date.parse(asked) - Date.now();
+    [this.status, this.retryAfterMs] = [status, ms > 0 ? Math.min(ms, retryAfterMsMax) : 0];
+  }
+}
+
 /** The fields that are read of a directory, order, authorization, challenge or problem. */
-interface Resource extends Partial<Record<"newNonce" | "newAccount" | "newOrder" | "finalize" | "certificate", string>> {
+interface Resource extends Partial<
+  Record<"newNonce" | "newAccount" | "newOrder" | "renewalInfo" | "finalize" | "certificate", string>
+> {
   readonly status?: string | number;
   readonly type?: string;
   readonly detail?: string;
@@ -45,8 +62,13 @@ const pollMs = { first: 200, max: 10_000 };
 export async function obtainCertificate(order: AcmeOrder): Promise<string> {
   const { server, host } = order;
   const session = new Session(order);
-  const { newOrder } = await session.open();
-  const placed = await session.post(newOrder, { identifiers: [{ type: "dns", value: host }] });
+  const { newOrder, renewalInfo } = await session.open();
+  const [identifiers, replaces] = [[{ type: "dns", value: host }], renewalInfo === undefined ? undefined : order.replaces];
+  const placed = await session.post(newOrder, { identifiers, replaces }).catch((error: unknown) => {
+    // An order that broke off may have replaced it already, or it is another account's.
+    if (replaces === undefined || !(error instanceof AcmeRefused) || error.status === 429 || error.status === 503) throw error;
+    return session.post(newOrder, { identifiers });
+  });
   for (const url of placed.body.authorizations?.slice(0, 4) ?? []) {
     const { status, challenges = [] } = (await session.post(url)).body;
     if (status === "valid") continue;
@@ -71,6 +93,9 @@ export async function obtainCertificate(order: AcmeOrder): Promise<string> {
   if (/-----BEGIN (?!CERTIFICATE-----)/.test(chain)) throw new Error("the ACME server's chain holds more than certificates");
   return `${chain}\n${key}\n`;
 }
+
+const refusalIn = (reply: Reply): AcmeRefused =>
+  new AcmeRefused(`the ACME server refuses: ${reply.body.detail ?? `status ${reply.status}`}`, reply);
 
 class Session {
   readonly #order: AcmeOrder;
@@ -112,8 +137,7 @@ class Session {
         .sign(this.#key);
       const reply = await this.#send("POST", url, JSON.stringify(signed));
       if (reply.status < 300) return reply;
-      if (left === 1 || reply.body.type !== "urn:ietf:params:acme:error:badNonce")
-        throw new Error(`the ACME server refuses: ${reply.body.detail ?? `status ${reply.status}`}`);
+      if (left === 1 || reply.body.type !== "urn:ietf:params:acme:error:badNonce") throw refusalIn(reply);
     }
   }
 
@@ -140,11 +164,14 @@ class Session {
     const text = response.body.toString();
     this.#nonce = /^[\w-]+$/.exec(response.headers["replay-nonce"]?.toString() ?? "")?.[0];
     const isJson = text !== "" && response.headers["content-type"]?.includes("json") === true;
-    return {
+    const reply = {
       status: response.status,
       headers: response.headers,
       text,
       body: isJson ? (JSON.parse(text) as Resource) : {},
     };
+    // Also for the directory and for nonces.
+    if (reply.status === 429 || reply.status === 503) throw refusalIn(reply);
+    return reply;
   }
 }

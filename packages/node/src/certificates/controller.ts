@@ -20,6 +20,7 @@ import type { ControllerContext, NodeController, Reconciler } from "../runner/co
 import type { Keyring } from "../secrets/keyring.ts";
 import { seal, unseal } from "../secrets/seal.ts";
 import type { Question, Reply } from "../sessions/questions.ts";
+import type { AcmeRefused } from "./acme.ts";
 
 export interface CertificatePorts {
   readonly keyring: Keyring;
@@ -32,6 +33,15 @@ const clusterDays = 90;
 const [orderMs, publishMs, lookMs] = [180_000, 20_000, 3_600_000];
 /** After any attempt, so that an issuer of very short certificates is not asked without pause. */
 const restMs = 1_000;
+/** Between two questions for the time of a renewal: what Let's Encrypt's Retry-After says. */
+const adviceMs = 6 * 3_600_000;
+
+interface Advice {
+  /** Of the certificate that it is about. */
+  readonly revision: number;
+  readonly askAt: number;
+  readonly renewAt: number | undefined;
+}
 
 export const certificateIssuer = (p: CertificatePorts): NodeController => ({
   name: "issue-certificates",
@@ -45,6 +55,8 @@ class Issuer implements Reconciler {
   readonly #stopping = new AbortController();
   /** By host. */
   readonly #running = new Map<string, Promise<void>>();
+  /** By host. A new leader asks anew. */
+  readonly #advice = new Map<string, Advice>();
 
   constructor(p: CertificatePorts, context: ControllerContext) {
     this.#p = p;
@@ -53,16 +65,20 @@ class Issuer implements Reconciler {
 
   async reconcile(_wakeup: unknown, now: number): Promise<readonly Command[]> {
     const { world, wake, wakeIn } = this.#context;
+    for (const host of this.#advice.keys()) if (world.get(certificates, host) === undefined) this.#advice.delete(host);
     if (world.count(certificates) === 0) return [];
     const keyId = (await this.#p.keyring())[0].id;
     const issuers = { cluster: `cluster ${keyId}`, acme: world.get(acmeServers, acmeId)?.row.directory ?? "" };
     for (const { id: host, row } of world.all(certificates)) {
       const { source } = row;
       if (source === "secret" || this.#running.has(host)) continue;
-      const waitMs = renewalAt(row, issuers[source]) - now;
+      const advice = this.#adviceFor(host, row);
+      const renewAt = renewalAt(row, issuers[source], advice.renewAt);
+      const waitMs = Math.min(renewAt, row.issued?.issuer === issuers.acme ? advice.askAt : Infinity) - now;
       if (waitMs > 0) wakeIn(Math.min(waitMs, lookMs));
       if (waitMs > 0 || this.#running.size >= atOnce) continue;
-      const attempt = this.#attempt(host, { ...row, source }, issuers[source]).finally(() => {
+      const work = renewAt <= now ? this.#attempt(host, { ...row, source }, issuers[source]) : this.#askAdvice(host, row, now);
+      const attempt = work.finally(() => {
         this.#running.delete(host);
         wake();
       });
@@ -76,22 +92,45 @@ class Issuer implements Reconciler {
     await Promise.all(this.#running.values());
   }
 
+  #adviceFor(host: string, { revision, issued }: CertificateRow): Advice {
+    const known = this.#advice.get(host);
+    return known?.revision === revision ? known : { revision, askAt: (issued?.notBefore ?? 0) + adviceMs, renewAt: undefined };
+  }
+
+  /** A failure is not recorded: the last advice stands, and the last third is the fallback. */
+  async #askAdvice(host: string, row: CertificateRow, now: number): Promise<void> {
+    const ask = async () => {
+      const [server, id] = [this.#context.world.get(acmeServers, acmeId)?.row, await this.#certificateId(row.secret)];
+      const { fetchRenewalTime } = await import("./renewal-advice.ts");
+      return server === undefined || id === undefined ? undefined : fetchRenewalTime(server, id, this.#stopping.signal);
+    };
+    const renewAt = await ask().catch(() => this.#adviceFor(host, row).renewAt);
+    this.#advice.set(host, { revision: row.revision, askAt: now + adviceMs, renewAt });
+  }
+
+  async #certificateId(secret: string): Promise<string | undefined> {
+    const [{ certificateIdOf }, pem] = await Promise.all([import("./renewal-advice.ts"), this.#read(secret)]);
+    return pem === undefined ? undefined : certificateIdOf(pem).catch(() => undefined);
+  }
+
   async #attempt(
     host: string,
-    { source, secret }: CertificateRow & { readonly source: "cluster" | "acme" },
+    { source, secret, issued }: CertificateRow & { readonly source: "cluster" | "acme" },
     issuer: string,
   ): Promise<void> {
     const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(orderMs)]);
     try {
       if (host.length > hostCharsMax) throw new Error(`the host has more than ${hostCharsMax} characters`);
-      const pem = normalPem(source === "acme" ? await this.#fromAcme(host, signal) : await this.#fromCluster(host));
+      const replaces = source === "acme" && issued?.issuer === issuer ? await this.#certificateId(secret) : undefined;
+      const pem = normalPem(source === "acme" ? await this.#fromAcme(host, replaces, signal) : await this.#fromCluster(host));
       if ("fault" in pem) throw new Error(`what was issued is unusable: ${pem.fault}`);
       const [notBefore, notAfter] = [Date.parse(pem.leaf.validFrom), Date.parse(pem.leaf.validTo)];
       const sealed = seal((await this.#p.keyring())[0], secret, Buffer.from(pem.chain + pem.key));
       await this.#submit(RecordCertificate.of(host, { source, issuer, notBefore, notAfter, sealed }));
     } catch (error) {
       const message = signal.aborted ? "the issuer has not finished in time" : (error as Error).message;
-      await this.#context.submit(FailCertificate.of(host, { issuer, message }));
+      const { retryAfterMs = 0 } = error as Partial<AcmeRefused>;
+      await this.#context.submit(FailCertificate.of(host, { issuer, message, ...(retryAfterMs > 0 && { retryAfterMs }) }));
     }
     await sleep(restMs, undefined, { signal: this.#stopping.signal }).catch(() => undefined);
   }
@@ -101,7 +140,7 @@ class Issuer implements Reconciler {
     return `${certificate}\n${key}`;
   }
 
-  async #fromAcme(host: string, signal: AbortSignal): Promise<string> {
+  async #fromAcme(host: string, replaces: string | undefined, signal: AbortSignal): Promise<string> {
     const server = this.#context.world.get(acmeServers, acmeId)?.row;
     if (server === undefined) throw new Error("no ACME server is named; see: aether tls acme --help");
     const [{ obtainCertificate }, accountKey] = await Promise.all([import("./acme.ts"), this.#accountKey()]);
@@ -109,7 +148,7 @@ class Issuer implements Reconciler {
       await this.#submit(PublishChallenge.of(host, { challenge }));
       await this.#awaitEntrances(challenge.token, signal);
     };
-    return obtainCertificate({ server, accountKey, host, publish, signal });
+    return obtainCertificate({ server, accountKey, host, replaces, publish, signal });
   }
 
   /** The server may come through any of them. */
@@ -131,11 +170,15 @@ class Issuer implements Reconciler {
       const pem = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" });
       await this.#submit(RecordAcmeAccount.of(acmeId, { sealed: seal(keys[0], acmeAccountPath, Buffer.from(pem)) }));
     }
-    const sealed = sealedAt(world, acmeAccountPath);
-    const key = keys.find(({ id }) => id === sealed?.keyId);
-    const value = sealed && key && unseal(key, acmeAccountPath, sealed);
+    const value = await this.#read(acmeAccountPath);
     if (!value) throw new Error(`the account's key cannot be read; for a new account: aether secret remove ${acmeAccountPath}`);
-    return value.toString();
+    return value;
+  }
+
+  async #read(path: string): Promise<string | undefined> {
+    const [keys, sealed] = [await this.#p.keyring(), sealedAt(this.#context.world, path)];
+    const key = keys.find(({ id }) => id === sealed?.keyId);
+    return (sealed && key && unseal(key, path, sealed))?.toString();
   }
 
   async #submit(command: Command): Promise<void> {
