@@ -48,8 +48,14 @@ describe("people who log in at oidc-provider", { timeout: 120_000 }, () => {
 
   it("get one line from an operator, once the provider passes the check", async () => {
     expect(await admin.run(...settings())).toMatchObject({ code: exit.rejected, stderr: saying("--ca FILE") });
+    const scopes = async () => /^scopes +(.*)/m.exec((await admin.run("oidc", "show")).stdout)?.[1];
+    // As Entra ID, which refuses a login that asks for the scope groups.
+    provider.restart({ claims: { email: ["email", "email_verified"], profile: ["groups"] } });
+    expect([await admin.run(...settings(...ca)), await scopes()]).toMatchObject([done, "email profile"]);
+    provider.restart();
     const { command } = await admin.json<{ command: string }>(...settings(...ca, "--grant", "viewer@shop=cn=shop,dc=example"));
     line = command.split(" ").slice(2);
+    expect((await admin.run("oidc", "show")).stdout).toMatch(/^scopes +email profile groups$/m);
     expect((await admin.run("oidc", "show")).stdout).toContain(command);
     expect(await admin.run("tenant", "remove", "shop", "--yes")).toMatchObject({ stderr: saying("remove its grants") });
   });

@@ -27,9 +27,15 @@ interface Changed {
 }
 
 export const set: Run = async (call, shell) => {
-  const provider = await providerOf(call);
+  let provider = await providerOf(call);
   return withOidc(call, shell, async (connection) => {
-    const { findings } = await findingsOf(connection, provider);
+    let { findings } = await findingsOf(connection, provider);
+    // Entra ID refuses a login that asks for this scope, and sends the claim without it.
+    if (call.texts("scope").length === 0 && findings.some(({ unlistedScopes }) => unlistedScopes?.includes("groups") === true)) {
+      shell.err("the provider does not list the scope groups, so it is not requested; --scope requests it anyway\n");
+      provider = { ...provider, scopes: provider.scopes.filter((scope) => scope !== "groups") };
+      ({ findings } = await findingsOf(connection, provider));
+    }
     shell.err(`${findingsText(findings)}\n`);
     if (hasFailed(findings) && !call.switched("force"))
       throw new Failure(exit.rejected, "a check failed, and nothing was changed", "correct it, or save it anyway with --force");

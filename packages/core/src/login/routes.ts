@@ -16,6 +16,8 @@ export const Finding = named(
     result: Schema.Literals(["ok", "warning", "failed"]),
     message: Schema.String,
     hint: Schema.String,
+    /** Of the check `claims`: the scopes that the provider's list lacks. */
+    unlistedScopes: Schema.optionalKey(Schema.Array(Schema.String)),
   }),
 );
 export type Finding = typeof Finding.Type;

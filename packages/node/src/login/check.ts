@@ -52,21 +52,29 @@ const checks: Readonly<Record<string, (provider: OidcProvider, discovery: Discov
     const reply = await post(provider, discovery.token, form);
     const { error } = reply.body;
     if (error === "invalid_grant") return ok("known, and needs no secret");
+    // Google demands the secret of a native client too, and says invalid_request.
+    if (errorOf(reply).includes("client_secret")) {
+      const broker =
+        "register a public (native) client; Google has none, and sends no groups: put a broker such as Dex or Keycloak before it";
+      return failed(`the provider wants a secret for ${provider.clientId}: ${errorOf(reply)}`, broker);
+    }
     const judge = reply.status === 401 || error === "invalid_client" || error === "unauthorized_client" ? failed : warning;
     const hint = "register it as a public (native) client with the redirect URI http://127.0.0.1/callback";
     return judge(`the provider answered ${provider.clientId} with ${errorOf(reply)}`, hint);
   },
   claims: async (provider, discovery) => {
     const claims = [provider.nameClaim, provider.groupsClaim].filter((claim) => !claim.includes("."));
+    const unlistedScopes = unlisted(discovery, "scopes_supported", provider.scopes);
     const unknown = [
-      ...unlisted(discovery, "scopes_supported", provider.scopes).map((scope) => `the scope ${quote(scope)}`),
+      ...unlistedScopes.map((scope) => `the scope ${quote(scope)}`),
       ...unlisted(discovery, "claims_supported", claims).map((claim) => `the claim ${quote(claim)}`),
     ];
     if (unknown.length === 0) return ok(`${provider.nameClaim}, ${provider.groupsClaim}`);
-    return warning(
-      `the provider does not list ${unknown.join(", ")}`,
-      "if a login fails, check --scope, --name-claim and --groups-claim",
-    );
+    const hint = "if a login fails, check --scope, --name-claim and --groups-claim";
+    return {
+      ...warning(`the provider does not list ${unknown.join(", ")}`, hint),
+      ...(unlistedScopes.length > 0 && { unlistedScopes }),
+    };
   },
   device: (provider, discovery) =>
     beginDeviceFlow(provider, discovery).then(

@@ -1,5 +1,5 @@
 /** The authorization code flow with PKCE (RFC 7636) and the device flow (RFC 8628), as far as a member takes part. It keeps no state. */
-import { hash, type KeyObject } from "node:crypto";
+import { hash, randomBytes, type KeyObject } from "node:crypto";
 import { redirectUri, type LoginSteps, type Proof } from "@aether/core/login/protocol";
 import { isSecureUrl, type OidcProvider } from "@aether/core/login/provider";
 import { accountOf, claimOf, groupsOf, verifyIdToken } from "./id-token.ts";
@@ -38,12 +38,25 @@ export function authorizationUrl(
 export async function beginDeviceFlow(provider: OidcProvider, { device }: Discovery): Promise<LoginSteps["device"]["answer"]> {
   const hint = "use aether login --browser; through ssh, with --port N and ssh -L N:127.0.0.1:N";
   if (device === undefined) throw new LoginRefused("conflict", "the provider has no device flow", hint);
-  const reply = await post(provider, device, { scope: scopeOf(provider) });
+  let [reply, prefix] = [await post(provider, device, { scope: scopeOf(provider) }), ""];
+  // RFC 8628 has no PKCE, but Keycloak demands it of a client that is set to S256.
+  if (reply.status === 400 && errorOf(reply).includes("code_challenge")) {
+    const verifier = randomBytes(32).toString("base64url");
+    const challenge = { code_challenge: hash("sha256", verifier, "base64url"), code_challenge_method: "S256" };
+    [reply, prefix] = [await post(provider, device, { scope: scopeOf(provider), ...challenge }), `pkce:${verifier}:`];
+  }
   const { device_code: deviceCode, user_code: userCode, expires_in: expiresIn, interval } = reply.body;
   const url = reply.body["verification_uri_complete"] ?? reply.body["verification_uri"];
   if (typeof deviceCode !== "string" || typeof userCode !== "string" || typeof url !== "string" || !isSecureUrl(url))
     throw new LoginRefused("conflict", `the provider refused the device flow: ${errorOf(reply)}`, hint);
-  return { url, userCode, deviceCode, expiresInMs: msOf(expiresIn, 600), intervalMs: msOf(interval, 5) };
+  return { url, userCode, deviceCode: prefix + deviceCode, expiresInMs: msOf(expiresIn, 600), intervalMs: msOf(interval, 5) };
+}
+
+/** Any member may get the next poll, so a verifier travels in front of the device code. */
+function deviceForm(deviceCode: string): Record<string, string> {
+  const [, verifier, code = deviceCode] = /^pkce:([\w-]{43}):(.*)$/s.exec(deviceCode) ?? [];
+  const grant = { grant_type: "urn:ietf:params:oauth:grant-type:device_code", device_code: code };
+  return verifier === undefined ? grant : { ...grant, code_verifier: verifier };
 }
 
 const msOf = (seconds: unknown, otherwise: number): number => 1_000 * Math.min(1_800, Math.max(1, Number(seconds) || otherwise));
@@ -63,7 +76,7 @@ export async function authenticate(
           code_verifier: proof.verifier,
           redirect_uri: redirectUri(proof.port),
         }
-      : { grant_type: "urn:ietf:params:oauth:grant-type:device_code", device_code: proof.deviceCode };
+      : deviceForm(proof.deviceCode);
   const reply = await post(provider, discovery.token, form);
   const { error, id_token: token, access_token: accessToken } = reply.body;
   if (error === "authorization_pending" || error === "slow_down") return { pending: true, slowDown: error === "slow_down" };

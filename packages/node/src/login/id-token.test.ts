@@ -56,3 +56,10 @@ describe("claims", () => {
     expect(() => groupsOf({}, "constructor.name")).toThrow("sent no groups");
   });
 });
+
+it("tells a person whose groups Entra ID has left out, because they are over 200, what helps", () => {
+  const claims = { _claim_names: { groups: "src1" }, _claim_sources: { src1: { endpoint: "https://graph.example" } } };
+  expect(() => groupsOf(claims, "groups")).toThrow(
+    expect.objectContaining({ rejection: expect.objectContaining({ hint: expect.stringContaining("app roles") }) }),
+  );
+});

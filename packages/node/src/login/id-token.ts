@@ -57,6 +57,16 @@ export function accountOf(claims: JsonObject, nameClaim: string): string {
 /** One text is one group. */
 export function groupsOf(claims: JsonObject, groupsClaim: string): readonly string[] {
   const groups = claimOf(claims, groupsClaim);
+  // OpenID Connect Core, 5.6.2. Entra ID does so for a person in more than 200 groups.
+  if (groups === undefined && isObject(claims["_claim_names"]) && Object.hasOwn(claims["_claim_names"], groupsClaim)) {
+    const hint =
+      "ask an operator to have it send only the groups that are assigned to the application, or app roles with --groups-claim roles";
+    throw new LoginRefused(
+      "forbidden",
+      "the provider has left your groups out of the token, as it does when they are too many",
+      hint,
+    );
+  }
   if (typeof groups !== "string" && !Array.isArray(groups)) throw missingClaim(claims, groupsClaim, "groups");
   return [groups].flat().filter((group): group is string => typeof group === "string");
 }
