@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { createPrivateKey, X509Certificate } from "node:crypto";
+import { createPrivateKey, hash, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
@@ -132,6 +132,34 @@ describe.skipIf(!hasRegistry())("pinning at docker-registry", () => {
 });
 
 describe("pinning at other servers", () => {
+  it("asks by HEAD, which Docker Hub does not count as a pull", async () => {
+    const digest = `sha256:${"a".repeat(64)}`;
+    const host = await serve(({ method, headers }, response) => {
+      const status = method === "GET" ? 429 : headers.authorization ? 200 : 401;
+      const manifest = { "content-type": "application/vnd.oci.image.index.v1+json", "content-length": 900 };
+      response.writeHead(status, status === 200 ? { ...manifest, "docker-content-digest": digest } : {}).end();
+    });
+    expect(await pinImage(`${host}/web`, loggedIn(host))).toBe(`${host}/web@${digest}`);
+  });
+
+  it.each([
+    [405, {}],
+    [200, { "content-type": "application/vnd.oci.image.index.v1+json", "docker-content-digest": "sha256:a b" }],
+    [
+      200,
+      {
+        "content-type": "application/vnd.docker.distribution.manifest.v1+json",
+        "docker-content-digest": `sha256:${"a".repeat(64)}`,
+      },
+    ],
+  ])("reads the manifest after a HEAD that ends in %i with %j", async (status, headers) => {
+    const manifest = '{"schemaVersion":2}';
+    const host = await serve(({ method }, response) =>
+      method === "HEAD" ? response.writeHead(status, headers).end() : response.end(manifest),
+    );
+    expect(await pinImage(`${host}/web`, homeWith())).toBe(`${host}/web@sha256:${hash("sha256", manifest)}`);
+  });
+
   it("follows a redirect to another origin without the login", async () => {
     const mirror = await serve(({ headers }, response) => response.end(headers.authorization ?? '{"schemaVersion":2}'));
     const host = await serve(({ headers }, response) =>

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { isLoopback } from "@aether/cloud/http/endpoints";
 import { parseJson } from "@aether/cloud/http/json";
-import type { HttpResponse, Transport } from "@aether/cloud/http/transport";
+import type { HttpResponse, Method, Transport } from "@aether/cloud/http/transport";
 import { defaultTransportLimits, makeHttpTransport } from "@aether/cloud/http/http-transport";
 import { exit, Failure } from "../shell/failure.ts";
 import { findLogin, type Login } from "./login.ts";
@@ -10,13 +10,13 @@ import { dockerHub, parseReference, type ImageReference } from "./reference.ts";
 
 const limits = { ...defaultTransportLimits, exchangeMs: 30_000, responseBytesMax: 4 * 1024 * 1024 };
 const redirectsMax = 3;
-const accept = [
+const manifestTypes = [
   "application/vnd.oci.image.index.v1+json",
   "application/vnd.oci.image.manifest.v1+json",
   "application/vnd.docker.distribution.manifest.list.v2+json",
   "application/vnd.docker.distribution.manifest.v2+json",
-  "application/json",
-].join(", ");
+];
+const accept = [...manifestTypes, "application/json"].join(", ");
 const byDigest = "or name the image by its digest, as REPOSITORY@sha256:…, which needs no answer from the registry";
 
 /**
@@ -51,14 +51,25 @@ class Registry {
     this.#manifest = new URL(`https://${host}/v2/${image.repository}/manifests/${image.tag}`);
   }
 
+  /** By HEAD if the registry tells it that way: Docker Hub counts a GET of a manifest as a pull. */
   async digest(env: NodeJS.ProcessEnv): Promise<string> {
-    const first = await this.#get(this.#manifest).catch((error: unknown) => {
+    const first = await this.#send("HEAD", this.#manifest).catch((error: unknown) => {
       if (!isLoopback(this.#manifest)) throw error;
       this.#manifest.protocol = "http:";
-      return this.#get(this.#manifest);
+      return this.#send("HEAD", this.#manifest);
     });
-    const login = first.status === 401 ? await findLogin(this.#image, env) : null;
-    const answer = first.status === 401 ? await this.#get(this.#manifest, await this.#authorization(first, login)) : first;
+    let login: Login | null = null;
+    let authorization: string | undefined;
+    const authorized = async (method: Method, answer: HttpResponse): Promise<HttpResponse> => {
+      if (answer.status !== 401 || authorization !== undefined) return answer;
+      login = await findLogin(this.#image, env);
+      authorization = await this.#authorization(answer, login);
+      return this.#send(method, this.#manifest, authorization);
+    };
+    const { status, headers } = await authorized("HEAD", first);
+    const [type, told] = [headers["content-type"]?.split(";")[0] ?? "", headers["docker-content-digest"] ?? ""];
+    if (status === 200 && manifestTypes.includes(type) && /^sha256:[0-9a-f]{64}$/.test(told)) return told;
+    const answer = await authorized("GET", await this.#send("GET", this.#manifest, authorization));
     if (answer.status !== 200) throw this.#refusal(answer.status, login);
     if ((parseJson(answer) as { schemaVersion?: unknown } | null)?.schemaVersion !== 2)
       throw this.#failure("the answer is not an image's manifest", "check that the host is a container registry");
@@ -75,7 +86,7 @@ class Registry {
     const url = this.#allowed(URL.parse(parameter("realm")));
     if (parameter("service") !== "") url.searchParams.set("service", parameter("service"));
     url.searchParams.set("scope", `repository:${this.#image.repository}:pull`);
-    const answer = await this.#get(url, basic);
+    const answer = await this.#send("GET", url, basic);
     if (answer.status !== 200) throw this.#refusal(answer.status, login);
     const body = parseJson(answer) as { token?: unknown; access_token?: unknown } | null;
     const token = body?.token || body?.access_token;
@@ -84,9 +95,9 @@ class Registry {
   }
 
   /** Follows redirects. The authorization stays with its origin. */
-  async #get(url: URL, authorization?: string, redirects = 0): Promise<HttpResponse> {
+  async #send(method: Method, url: URL, authorization?: string, redirects = 0): Promise<HttpResponse> {
     const headers = { accept, "user-agent": "aether", ...(authorization === undefined ? {} : { authorization }) };
-    const outcome = await this.#transport.send({ method: "GET", url, headers, body: null }, this.#signal);
+    const outcome = await this.#transport.send({ method, url, headers, body: null }, this.#signal);
     if (outcome.kind !== "answered") {
       const why = outcome.kind === "oversized" ? `sent more than ${outcome.bytesMax} bytes` : `does not answer (${outcome.code})`;
       throw this.#failure(`${url.host} ${why}`, `check the host's name and certificate, ${byDigest}`);
@@ -95,7 +106,7 @@ class Registry {
     const { location } = response.headers;
     if (Math.floor(response.status / 100) !== 3 || location === undefined || redirects === redirectsMax) return response;
     const next = this.#allowed(URL.parse(location, url.href));
-    return this.#get(next, next.origin === url.origin ? authorization : undefined, redirects + 1);
+    return this.#send(method, next, next.origin === url.origin ? authorization : undefined, redirects + 1);
   }
 
   #allowed(url: URL | null): URL {

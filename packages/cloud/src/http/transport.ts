@@ -1,5 +1,5 @@
 /** One HTTP exchange with a vendor, without policy: no retries, no redirects, no meaning of statuses. */
-export type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
+export type Method = "GET" | "HEAD" | "POST" | "PUT" | "PATCH" | "DELETE";
 
 export interface HttpRequest {
   readonly method: Method;

@@ -39,6 +39,24 @@ it("a forbidden path causes at most one login a second", async () => {
   expect(vault.calls).toEqual(["login", "read", "read", "read"]);
 });
 
+it("a refused secret ID is not tried again for an hour, so Vault does not lock the role, and a corrected one works at once", async () => {
+  const vault = await vaultWithWord();
+  let [minutes, secretId] = [0, "mistyped"];
+  const read = readerOf(vault, { now: () => minutes * 60_000, secretId: async () => secretId });
+  for (; minutes <= 60; minutes += 5) expect(await read(...word)).toMatch(/^Transient: .*invalid role or secret ID.*in \d+ min/);
+  expect(vault.calls).toEqual(["login", "login"]);
+  secretId = vault.secretId;
+  expect(await read(...word)).toBe("open");
+});
+
+it("a login that is denied names the lockout, and works as soon as that is lifted", async () => {
+  const vault = Object.assign(await vaultWithWord(), { namespace: "denies" as string | undefined });
+  const read = readerOf(vault);
+  expect(await read(...word)).toContain("vault write -f sys/locked-users/MOUNT_ACCESSOR/unlock/ROLE_ID");
+  vault.namespace = undefined;
+  expect(await read(...word)).toBe("open");
+});
+
 it("the namespace goes with login and read", async () => {
   const vault = Object.assign(await vaultWithWord(), { namespace: "team/a" });
   expect(await readerOf(vault, { namespace: "team/a" })(...word)).toBe("open");

@@ -44,6 +44,13 @@ const connectionsMax = 8;
 const lifeMsMin = 5_000;
 /** Vault says 403 for a dead token and for a path outside the policy. A login tells them apart, but not more often than this. */
 const loginGapMs = 1_000;
+/**
+ * Vault locks a role after five refused logins, and forgets them after 15 minutes without one (docs/concepts/user-lockout). An hour leaves
+ * such a gap also when several members try in turn.
+ */
+const refusedPauseMs = 3_600_000;
+const lockoutRemedy =
+  "Vault also says so for 15 minutes after five refused logins: wait, or run `vault write -f sys/locked-users/MOUNT_ACCESSOR/unlock/ROLE_ID`";
 
 export class VaultClient {
   /** A secret's value is its fields as JSON. */
@@ -53,6 +60,7 @@ export class VaultClient {
   readonly #pool = new Pool(connectionsMax);
   #token: Token | null = null;
   #refreshing: Promise<Token> | null = null;
+  #refused: { readonly secretId: string; readonly message: string; readonly until: number } | null = null;
 
   constructor(o: VaultOptions) {
     this.#o = o;
@@ -67,17 +75,23 @@ export class VaultClient {
     });
   }
 
-  async logIn(): Promise<Token> {
+  /** `mayRepeat`: it is tried even with a secret ID that was just refused, as when a person asks. */
+  async logIn(mayRepeat = true): Promise<Token> {
     const { roleId, secretId, authMount } = this.#o;
     const id = await secretId().catch((error: Error) => {
       throw this.#unavailable(error.message);
     });
+    if (!mayRepeat && this.#refused?.secretId === id && this.#now() < this.#refused.until) throw this.#paused(this.#refused);
+    this.#refused = null;
     const answer = await this.#ask("POST", `auth/${authMount}/login`, null, { role_id: roleId, secret_id: id });
     const token = this.#tokenIn(answer);
     if (token !== null) return (this.#token = token);
     if (answer.status >= 500 || answer.status === 429) throw this.#failureOf(answer);
     const said = wordsOf(answer).replaceAll(id, "…");
-    throw this.#unavailable(`Vault refuses the login at auth/${authMount} (${said}); check role ID, secret ID and namespace`);
+    const message = `Vault refuses the login at auth/${authMount} (${said}); check role ID, secret ID and namespace`;
+    if (answer.status !== 400) throw this.#unavailable(answer.status === 403 ? `${message}. ${lockoutRemedy}` : message);
+    this.#refused = { secretId: id, message, until: this.#now() + refusedPauseMs };
+    throw this.#paused(this.#refused);
   }
 
   close(): void {
@@ -109,7 +123,7 @@ export class VaultClient {
       const renewed =
         token?.isRenewable === true ? this.#tokenIn(await this.#ask("POST", "auth/token/renew-self", token, {})) : null;
       const isGood = token !== null && renewed !== null && renewed.renewAt - renewed.since >= lifeMsMin;
-      return isGood ? (this.#token = { ...renewed, since: token.since }) : this.logIn();
+      return isGood ? (this.#token = { ...renewed, since: token.since }) : this.logIn(false);
     };
     return (this.#refreshing ??= refresh().finally(() => (this.#refreshing = null)));
   }
@@ -156,6 +170,11 @@ export class VaultClient {
     if (status === 503 && /sealed/i.test(said)) return this.#unavailable(`Vault at ${this.#o.url} is sealed; unseal it`);
     if (status === 307) return this.#unavailable(`Vault at ${this.#o.url} is a standby that redirects; name the active node`);
     return this.#unavailable(`Vault at ${this.#o.url} answers: ${said}`);
+  }
+
+  #paused({ message, until }: { readonly message: string; readonly until: number }): CloudFailure {
+    const minutes = Math.ceil((until - this.#now()) / 60_000);
+    return this.#unavailable(`${message}. A new secret ID is tried at once, this one in ${minutes} min`);
   }
 
   #unavailable(message: string): CloudFailure {

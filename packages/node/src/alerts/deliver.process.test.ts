@@ -1,7 +1,7 @@
 /** Each kind of receiver against a real server or program, with names full of markup. */
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Message } from "@aether/core/receiver/events";
@@ -147,6 +147,8 @@ describe.skipIf(spawnSync("/usr/bin/python3", ["-c", "import aiosmtpd"]).status 
     const headers = { subject: `[home] WARNING: ${markup} is lost`, "message-id": `<key-${keys}@example.org>` };
     expect(await next()).toMatchObject({
       to: target.to,
+      // Not [127.0.0.1], after which Google's relay hangs up.
+      greeting: hostname().includes(".") ? hostname() : "example.org",
       type: "text/plain",
       headers,
       text: expect.stringContaining(`- ${markup} is lost`) as string,

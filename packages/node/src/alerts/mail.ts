@@ -1,5 +1,6 @@
 /** Sends a message by SMTP, as plain text. Only a leader that has such a receiver loads this. */
 import { Socket } from "node:net";
+import { hostname as ownName } from "node:os";
 import type { Target } from "@aether/core/receiver/target";
 import { textOf, titleOf, type Notification } from "@aether/core/receiver/text";
 import { createTransport } from "nodemailer";
@@ -27,7 +28,10 @@ export async function sendMail(
   const secure = protocol === "smtps:";
   const signal = AbortSignal.any([stop, AbortSignal.timeout(2 * withinMs)]);
   const socket = new Socket({ signal }).on("error", () => undefined);
+  const domain = from.slice(from.indexOf("@") + 1);
   const transport = createTransport({
+    // A host without a dot in its name would greet as [127.0.0.1], after which Google's relay hangs up.
+    name: ownName().includes(".") ? ownName() : domain,
     host: hostname.replace(/^\[(.*)\]$/, "$1"),
     port: Number(port || (secure ? 465 : 587)),
     secure,
@@ -47,7 +51,7 @@ export async function sendMail(
       subject: titleOf(notification.message),
       text: `${textOf(notification)}\n`,
       // Mail programs show one of several mails with the same id.
-      messageId: `<${notification.key}@${from.slice(from.indexOf("@") + 1)}>`,
+      messageId: `<${notification.key}@${domain}>`,
       headers: { "Auto-Submitted": "auto-generated" },
     });
     return { arrived: true, fault: rejected.length === 0 ? "" : `the mail server refuses ${rejected.map(String).join(", ")}` };

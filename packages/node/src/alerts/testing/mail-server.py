@@ -21,7 +21,7 @@ class Handler:
         mail = email.message_from_bytes(envelope.content, policy=email.policy.default)
         headers = {name.lower(): str(value) for name, value in mail.items()}
         seen = {"to": envelope.rcpt_tos, "headers": headers, "type": mail.get_content_type(), "text": mail.get_content()}
-        print(json.dumps({**seen, "login": bool(session.authenticated)}), flush=True)
+        print(json.dumps({**seen, "greeting": session.host_name, "login": bool(session.authenticated)}), flush=True)
         return "250 OK"
 
 
