@@ -83,6 +83,8 @@ function moveOf({ name, placement, node }: InstanceShown, workload: WorkloadShow
   if (old === undefined)
     return workload.instances.length < workload.desired && workload.type !== "job" ? going("is stopping") : resting("stopped");
   if (workload.type === "job") return going("runs to its end");
+  if (workload.ready === workload.desired && workload.volumes?.some((each) => each.node === node && !isShared(each.driver)))
+    return resting("has to stop, since its data is here; clients on this node leave first");
   const [down, { maxUnavailable }] = [workload.desired - workload.ready, workload.spec];
   return resting(
     down >= maxUnavailable

@@ -6,12 +6,12 @@ import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { cutOffChooser, isChoiceOutdated } from "../placement/cut-off.ts";
 import { PlacementRestartOrdered, PlacementRetired, PlacementStopOrdered, type StopReason } from "../placement/events.ts";
-import type { Placement } from "../placement/state.ts";
+import { isActive, isServing, placements, type Placement } from "../placement/state.ts";
 import { mustStopForRestore } from "../volume-job/state.ts";
 import { volumes, volumesOf } from "../volume/state.ts";
 import { hasCheck } from "../workload-spec/checks.ts";
 import { isShared, stemsOf } from "../workload-spec/storage.ts";
-import { wantsInstances } from "../workload/state.ts";
+import { wantsInstances, workloads } from "../workload/state.ts";
 import { cleanUp } from "./clean-up.ts";
 import { candidateOf, mismatch, presenceOf } from "./eligibility.ts";
 import { instancesOf, isReady, type Instance, type Workload } from "./instances.ts";
@@ -35,6 +35,9 @@ export interface Plan {
 
 /** Without a health check, a revision that crashes is ready for a moment after each start. */
 const provenMs = 2_000;
+
+/** Nothing wakes a workload when the instances of another have left a node. */
+const clientsPollMs = 1_000;
 
 /** Reasons for a failed auction that the next one may not have. */
 const passing: ReadonlySet<string> = new Set(["late", "not-asked", "preemption"]);
@@ -93,7 +96,7 @@ class Planner {
   readonly takeDowns: DomainEvent[] = [];
   readonly vacancies: Vacancy[] = [];
   readonly obstacles: Obstacle[] = [];
-  readonly againAt: number | undefined;
+  againAt: number | undefined;
   readonly #world: World;
   readonly #workload: Workload;
   readonly #now: number;
@@ -134,6 +137,9 @@ class Planner {
     // A service stops its own, when the proxies have drained them.
     if (isReady(this.#world, current) && ownerOf(this.#world, this.#workload) === undefined)
       for (const each of older) this.#stop(each, "replaced");
+    // One that has ceased to serve has nothing to hand over, and its successor may be unready for the same cause until the drain ends.
+    else if (!isReady(this.#world, current))
+      for (const each of older) if (this.#isDraining(each) && !isServing(each.row)) this.#stop(each, "moved");
 
     const { spec, revision, run } = this.#workload.row;
     const isBehind = current.row.run !== run;
@@ -146,13 +152,14 @@ class Planner {
     } else if (spec.type === "service" && this.#mustLeave(current)) {
       if (older.length === 0 && mayOverlap(this.#world, current)) {
         if (this.#surge-- > 0) this.#open(instance);
-      } else if (this.#goesDownWithNode(current) || this.#mayTakeDown(current)) this.#stop(current, "moved", this.takeDowns);
+      } else if (this.#outstaysClients(current)) this.againAt = Math.min(this.againAt ?? Infinity, this.#now + clientsPollMs);
+      else if (this.#goesDownWithNode(current) || this.#mayTakeDown(current)) this.#stop(current, "moved", this.takeDowns);
     }
   }
 
   /** An instance that never had a node does not count, nor does one that is bound to a silent node: they would hold up every update. */
-  #isDown({ slot, inSpec, placements, active, finished }: Instance): boolean {
-    if (!inSpec || placements.length === 0 || finished?.row.ended === "succeeded") return false;
+  #isDown({ slot, inSpec, placements: all, active, finished }: Instance): boolean {
+    if (!inSpec || all.length === 0 || finished?.row.ended === "succeeded") return false;
     if (active.some((each) => isReady(this.#world, each))) return false;
     if (active.some(({ row }) => row.stay === true && presenceOf(this.#world, row) === "lost")) return false;
     return this.#workload.row.spec.type !== "daemon" || candidateOf(this.#world, slot)?.unavailable === null;
@@ -168,15 +175,33 @@ class Planner {
   }
 
   /** Instances that wait for their volumes on a draining node come back only after the drain, so they must not hold it up. */
-  #goesDownWithNode({ row: { node } }: Placement): boolean {
-    if (this.#down.length === 0 || candidateOf(this.#world, node)?.unavailable !== "duty") return false;
-    const {
-      id,
-      row: { spec },
-    } = this.#workload;
-    return this.#down.every(({ slot }) =>
-      volumesOf(this.#world, id, slot, spec.template.volumes).some(({ row }) => !isShared(row.driver) && row.node === node),
-    );
+  #goesDownWithNode(placement: Placement): boolean {
+    if (this.#down.length === 0 || !this.#isDraining(placement)) return false;
+    return this.#down.every(({ slot }) => this.#hasDataOn(placement.row.node, slot));
+  }
+
+  /**
+   * A used service whose data is on a draining node stops when the clients there have left: without it their successors never become
+   * ready, and their jobs never end. All that use any service count, since they may need this one through another. Exclusive services
+   * do not count, so none waits for another that waits.
+   */
+  #outstaysClients(placement: Placement): boolean {
+    const [world, { node, slot }] = [this.#world, placement.row];
+    if (!this.#isDraining(placement) || !isReady(world, placement) || !this.#hasDataOn(node, slot)) return false;
+    if (world.countBy(workloads, "uses", this.#workload.row.spec.service ?? this.#workload.id) === 0) return false;
+    return world.by(placements, "node", node).some(({ row }) => {
+      const needsService = row.workloadType === "job" || (row.workloadType === "service" && row.exclusive !== true);
+      return needsService && isActive(row) && (world.get(workloads, row.workload)?.row.spec.template.uses?.length ?? 0) > 0;
+    });
+  }
+
+  #isDraining({ row }: Placement): boolean {
+    return candidateOf(this.#world, row.node)?.unavailable === "duty";
+  }
+
+  #hasDataOn(node: string, slot: string): boolean {
+    const claimed = volumesOf(this.#world, this.#workload.id, slot, this.#workload.row.spec.template.volumes);
+    return claimed.some(({ row }) => !isShared(row.driver) && row.node === node);
   }
 
   /** A placement keeps what it does when it is cut off, so a restart that is to change that makes a new one. */
