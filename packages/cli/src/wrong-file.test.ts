@@ -48,7 +48,10 @@ describe("a file of the wrong kind", () => {
   it("is told from one with a stray key, and from another tool's", async () => {
     const stray = written("stray.toml", 'name = "shop"\ncommand = "ls"\n[[services]]\ncommand = "ls"\n');
     await expect(aether(`deploy ${stray}`)).rejects.toThrow("command belongs to a service");
-    await expect(aether(`deploy ${written("compose.yaml", "services:\n  web: {}\n")}`)).rejects.toThrow("is not TOML");
+    await expect(aether(`deploy ${written("compose.yaml", "services:\n  web: {}\n")}`)).rejects.toMatchObject({
+      message: expect.stringContaining("is not TOML"),
+      hint: expect.stringContaining("docs/coming-from-compose-or-nomad.md"),
+    });
   });
 });
 

@@ -68,14 +68,24 @@ function programPath({ command }: Template): string | undefined {
   return /^[^/$][^$]*\/|^\.\//.test(path) && !path.includes("..") ? posix.normalize(path) : undefined;
 }
 
+/** The file that the command gives to an interpreter first, as in `node server.js`. */
+function scriptPath({ command }: Template): string | undefined {
+  const text = command[0] === "/bin/sh" && command[1] === "-c" ? (command[2] ?? "") : command.slice(0, 2).join(" ");
+  const word = /^\s*(?:exec\s+)?(?:node|python[\d.]*|ruby|perl|php|sh|bash) +((?:\.\/)?\w[\w./-]*)(?:\s|$)/.exec(text)?.[1];
+  return word === undefined ? undefined : posix.normalize(word);
+}
+
 /** Reads all entries, so that what the node would refuse is refused here. */
-async function programInArchive(template: Template, file: string, path: string | undefined): Promise<Program | undefined> {
+async function programInArchive(template: Template, file: string, program: string | undefined): Promise<Program | undefined> {
+  const path = program ?? scriptPath(template);
   const { readArchive } = await import("@aether/node/agent/archive/read");
   const name = template.artifact?.name ?? "";
   const leadsToIt = (other: string): boolean => `${path}/`.startsWith(`${other}/`);
-  const seen: { head?: string; mode?: number; isLinked?: true; deeper?: string } = {};
+  const seen: { head?: string; mode?: number; isLinked?: true; isThere?: true; deeper?: string } = {};
   await readArchive(file, async (entry) => {
     if (entry.path.endsWith(`/${path}`)) seen.deeper ??= entry.path;
+    // An interpreter also takes a folder, and Node adds the ending.
+    if (`${entry.path}/`.startsWith(`${path}/`) || entry.path.startsWith(`${path}.`)) seen.isThere = true;
     if (entry.type !== "file" && entry.type !== "folder" && leadsToIt(entry.path)) seen.isLinked = true;
     if (entry.type === "file" && entry.path === path)
       Object.assign(seen, { mode: entry.mode, head: await headOf(await entry.content()) });
@@ -89,6 +99,7 @@ async function programInArchive(template: Template, file: string, path: string |
   const isMadeLater =
     template.init !== undefined || [...template.files, ...template.volumes].some((each) => leadsToIt(each.path));
   if (path === undefined || isMadeLater || seen.isLinked) return undefined;
+  if (program === undefined && (seen.isThere || seen.deeper === undefined)) return undefined;
   if (seen.head === undefined)
     throw refusal(
       `the command starts ${path}, which the artifact does not have`,

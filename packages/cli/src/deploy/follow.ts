@@ -1,5 +1,6 @@
 /** Follows deployments until they rest or end, and says what came of them. */
 import type { DeploymentShown, DeploymentSummary } from "@aether/core/application/shapes";
+import { isTakenAlong } from "@aether/core/deployment/together";
 import { isFinal, states } from "@aether/core/deployment/transitions";
 import type { Connection } from "../context/connection.ts";
 import { isOutage } from "../context/https-api.ts";
@@ -103,6 +104,10 @@ export function progressLines(isTerminal: boolean): (all: readonly DeploymentSum
 const isResting = ({ state, since, until }: DeploymentShown): boolean =>
   state === "waiting" || ((state === "observing" || state === "holding") && (until ?? Infinity) > since);
 
+/** The error's first line and its hint are about the first. */
+export const causesFirst = <A extends { readonly reason: string }>(all: readonly A[]): readonly A[] =>
+  all.toSorted((a, b) => Number(isTakenAlong(a.reason)) - Number(isTakenAlong(b.reason)));
+
 /** With `-o json` the deployments are printed whatever came of them. */
 async function conclude(
   { connection, call, shell }: Following,
@@ -111,7 +116,7 @@ async function conclude(
   more: object = {},
 ): Promise<void> {
   if (call.output === "json") shell.out(`${JSON.stringify({ ...more, deployments: all })}\n`);
-  const bad = all.filter(
+  const bad = causesFirst(all).filter(
     ({ state }) => state === "failed" || (goal !== "back" && (state === "rolled-back" || state === "cancelled")),
   );
   if (bad[0] !== undefined) {

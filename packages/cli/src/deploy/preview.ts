@@ -28,10 +28,21 @@ export function previewOf({ tenant, services, jobs = [] }: Blueprint, plan?: Dep
 export const blueprintText = (all: readonly Previewed[]): string =>
   all
     .map(({ name, spec, sources, routes }) => {
-      const routed = routes.map((route) => routeText(route) + (isHttp(route) && route.tls !== undefined ? " with TLS" : ""));
+      const routed = routes.map(routeLine);
       return `${name}\n${previewText(spec, { ...sources, routes: routed.join(", ") }).replaceAll(/^(?=.)/gm, "  ")}\n`;
     })
     .join("");
+
+function routeLine(route: Route): string {
+  if (!isHttp(route)) return routeText(route);
+  const does = [
+    route.redirectHttps ? "redirects to https" : [],
+    route.redirectHost === undefined ? [] : `redirects to ${route.redirectHost}`,
+    route.stripPrefix ? "strips its path" : [],
+    route.protocol ?? [],
+  ].flat();
+  return `${routeText(route)}${route.tls === undefined ? "" : " with TLS"}${does.length === 0 ? "" : ` (${does.join(", ")})`}`;
+}
 
 /** Of the file alone, each with the name of its service or job. */
 export const fileWarnings = ({ warnings, services, jobs = [] }: Blueprint): readonly string[] => [

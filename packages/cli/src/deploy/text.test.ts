@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
 import type { DeploymentShown, DeployPlan, ServiceShown } from "@aether/core/application/shapes";
+import { takenAlongBy } from "@aether/core/deployment/together";
 import { rolloutOf } from "@aether/core/release/testing/releases";
-import { progressLines } from "./follow.ts";
+import { causesFirst, progressLines } from "./follow.ts";
 import { planLines, scaledText, stateText, stuckText } from "./text.ts";
 
 it("a plan names a change of the count", () => {
@@ -40,4 +41,12 @@ it("progress tells each change of a service once, and a terminal the one that is
   for (const state of ["preparing", "completed"]) tell(next([at("api.1", state), at("web.1", "queued")], tell));
   expect(log).toEqual(["api.1 is preparing", "web.1 is queued", "api.1 is complete"]);
   expect(progressLines(true)([at("api.1", "completed"), at("web.1", "queued")], tell)).toBe("web.1 is queued (1 of 2 done)");
+});
+
+it("a failed release is told before those that it took along", () => {
+  const all = [
+    { id: "db.1", reason: takenAlongBy("web.1") },
+    { id: "web.1", reason: "web-r1.0 crashed twice" },
+  ];
+  expect(causesFirst(all).map(({ id }) => id)).toEqual(["web.1", "db.1"]);
 });

@@ -26,7 +26,10 @@ export function refuseOtherKind(path: string, text: string, wanted: FileKind): v
   const parsed = parseTomlText(text);
   if ("fault" in parsed) {
     if (/\.(?:ya?ml|hcl|nomad)$/i.test(path))
-      throw usage(`${printable(path)} is not TOML, as a ${wanted} must be`, "for an example of an application: aether init");
+      throw usage(
+        `${printable(path)} is not TOML, as a ${wanted} must be`,
+        "docs/coming-from-compose-or-nomad.md has the keys; for an example of an application: aether init",
+      );
     return;
   }
   const found = Object.entries(kinds).filter(([, { keys }]) => keys.split(" ").some((key) => Object.hasOwn(parsed.tree, key)));

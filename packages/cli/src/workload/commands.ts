@@ -46,10 +46,10 @@ export const workloadCommands: readonly CommandSpec[] = [
     about: "CPU is in cores. For the nodes' own load: aether node top.",
     examples: [
       { line: "aether top --watch", about: "the busiest first" },
-      { line: "aether top web", about: "one workload or service" },
+      { line: "aether top web", about: "one workload, service or application" },
       { line: "aether top --node n3 --sort memory", about: "what fills a node" },
     ],
-    args: [{ ...workload, about: "only this workload or service", optional: true }],
+    args: [{ ...workload, about: "only this workload, service or application", optional: true }],
     flags: [
       { name: "node", kind: "text", placeholder: "NODE", about: "only the instances there", completion: "node" },
       { name: "sort", kind: "text", placeholder: "KEY", about: `${topKeys.join(", ")} (cpu)`, completion: topKeys },

@@ -29,7 +29,11 @@ it("a dry run prints what each service and job would run", () => {
     memory = "1GiB"
     environment = { A = "two\\nlines", KEY = "\${secrets:key}" }
     ports = [{ name = "http", to = 80 }]
-    routes = [{ host = "shop.example.com", tls = "cluster" }]
+    routes = [
+      { host = "shop.example.com", tls = "cluster" },
+      { host = "b.io", tls = "acme", redirect_https = true, redirect_host = "c.io" },
+      { path = "/api", strip_prefix = true },
+    ]
     volumes = [{ name = "data", path = "/data", size = "2GiB" }]
     readiness = { path = "/up", interval = "1m30s", headers = { Accept = "text/plain" } }
     [[jobs]]
@@ -44,7 +48,7 @@ it("a dry run prints what each service and job would run", () => {
       image      example.org/web:2
       resources  cpu 0.5, memory 1 GiB
       placing    pool default, priority 50
-      routes     shop.example.com/ with TLS
+      routes     shop.example.com/ with TLS, b.io/ with TLS (redirects to https, redirects to c.io), */api (strips its path)
       variables  A=two\\nlines
                  KEY=\${secrets:key}
       ports      http: http, any port on the node, 80 inside, 80 at the service's address

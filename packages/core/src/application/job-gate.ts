@@ -1,5 +1,6 @@
 /** A deployment stays queued until the jobs that run before its service have succeeded. */
 import { deployments, phaseOf, type Deployment } from "../deployment/state.ts";
+import { takenAlongReason } from "../deployment/together.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { serviceOf } from "../release/release.ts";
@@ -34,9 +35,8 @@ export function jobGateOf(world: World, service: Service, deployment: Deployment
   const gate =
     job &&
     (job.row.staged === undefined ? runGate(world, job, deployment, now) : startGate(world, job, job.row.staged, siblings));
-  const lost = siblings.find(({ row }) => isTakenBack(row.state));
-  if (lost === undefined || (gate !== undefined && "failure" in gate)) return gate;
-  return { failure: `it was released together with ${lost.id}, which did not complete` };
+  const failure = takenAlongReason(siblings.filter(({ row }) => isTakenBack(row.state)));
+  return failure === undefined || (gate !== undefined && "failure" in gate) ? gate : { failure };
 }
 
 function startGate(world: World, job: Workload, staged: Staged, siblings: readonly Deployment[]): JobGate {

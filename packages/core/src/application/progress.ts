@@ -1,6 +1,7 @@
 /** The transitions that a deployment takes by itself, one function for each state. Verdicts on traffic are in `verdict-rules.ts`. */
 import { advance, deployments, isLastStep, phaseOf, stepOf, type Deployment } from "../deployment/state.ts";
 import { allows, type State } from "../deployment/transitions.ts";
+import { takenAlongReason } from "../deployment/together.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
 import { percentText } from "../release/rollout.ts";
@@ -49,14 +50,14 @@ export const release = (
 
 function failure({ world, service, sides, deployment, routesFault, isDue }: Situation, candidate: Side): Next {
   const { row } = deployment;
-  const sibling = siblingsOf(world, deployment).find((each) =>
+  const lost = siblingsOf(world, deployment).filter((each) =>
     ["rolling-back", "rolled-back", "failed", "cancelled"].includes(each.row.state),
   );
   const called = service.row.removing
     ? "the service is being removed"
     : service.row.restored !== null
       ? "a backup was restored"
-      : sibling && `it was released together with ${sibling.id}, which did not complete`;
+      : takenAlongReason(lost);
   if (called !== undefined) return [advance(deployment, "rollback-requested", "rolling-back", { reason: called })];
   const outage = sides.stable === undefined ? undefined : (outageOf(candidate, row) ?? unreadyOf(candidate, row));
   const reason =

@@ -56,10 +56,20 @@ export function claimRefusal(world: World, actor: Identity, id: string, spec: Wo
   );
 }
 
-/** For somebody who gives a service's name where a workload's is wanted. */
+/** The names of those that the caller may see. */
+export const servicesOfApplication = (world: World, caller: Pick<Identity, "name">, application: string): readonly string[] =>
+  world
+    .by<Owner["row"]>("app-service", "application", application)
+    .flatMap(({ id, row }) => (sees(caller, row.tenant) ? [id] : []))
+    .toSorted();
+
+/** For somebody who gives the name of a service or an application where a workload's is wanted. */
 export function serviceHint(world: World, caller: Identity, name: string): Rejection | undefined {
   const owner = serviceNamed(world, name);
-  if (owner === undefined || !sees(caller, owner.row.tenant)) return undefined;
+  if (owner === undefined || !sees(caller, owner.row.tenant)) {
+    const names = servicesOfApplication(world, caller, name).join(", ");
+    return names === "" ? undefined : reject("not_found", `${name} is an application`, `name one of its services: ${names}`);
+  }
   const releases = world.by(workloads, "service", name).flatMap(({ id, row }) => (row.wanted === "running" ? [id] : []));
   return reject(
     "not_found",

@@ -8,6 +8,8 @@ import type { World } from "../kernel/world.ts";
 import { liveStates, placements, type Placement } from "../placement/state.ts";
 import { Resources } from "../workload-spec/spec.ts";
 import { workloads } from "../workload/state.ts";
+import type { Workload } from "./instances.ts";
+import { servicesOfApplication } from "./owned.ts";
 import { InstanceShown } from "./shapes.ts";
 import { showInstance } from "./show.ts";
 import { visibleWorkload } from "./visibility.ts";
@@ -25,7 +27,7 @@ export type InstanceUsageShown = typeof InstanceUsageShown.Type;
 
 const instancesMax = 10_000;
 
-/** The caller's instances that have not ended, without their usage. `workload` may be a service, with all of its releases. */
+/** The caller's instances that have not ended, without their usage. `workload` may be a service, with all of its releases, or else an application. */
 export function instancesToMeasure(
   world: World,
   caller: Pick<Identity, "name">,
@@ -54,8 +56,16 @@ export function instancesToMeasure(
 
 function candidatesOf(...[world, caller, only]: Parameters<typeof instancesToMeasure>): readonly Placement[] | Rejection {
   if (only.workload !== undefined) {
-    const ids = new Set([only.workload, ...world.by(workloads, "service", only.workload).map(({ id }) => id)]);
-    const visible = [...ids].filter((id) => visibleWorkload(world, caller, id) !== undefined);
+    const direct = visibleOf(world, caller, [only.workload], []);
+    const visible =
+      direct.length > 0
+        ? direct
+        : visibleOf(
+            world,
+            caller,
+            servicesOfApplication(world, caller, only.workload),
+            world.by(workloads, "application", only.workload),
+          );
     return visible.length === 0 ? noWorkload(only.workload) : visible.flatMap((id) => world.by(placements, "workload", id));
   }
   const tenant = tenantOf(caller);
@@ -63,4 +73,16 @@ function candidatesOf(...[world, caller, only]: Parameters<typeof instancesToMea
   return only.node === undefined
     ? liveStates.flatMap((each) => world.by(placements, "state", each))
     : world.by(placements, "node", only.node);
+}
+
+/** The workloads of these names, the releases of such services, and `jobs`. */
+function visibleOf(
+  world: World,
+  caller: Pick<Identity, "name">,
+  names: readonly string[],
+  jobs: readonly Workload[],
+): readonly string[] {
+  const releases = names.flatMap((each) => world.by(workloads, "service", each));
+  const ids = new Set([...names, ...[...releases, ...jobs].map(({ id }) => id)]);
+  return [...ids].filter((id) => visibleWorkload(world, caller, id) !== undefined);
 }

@@ -6,6 +6,7 @@ import { restoreDeployments, serviceBackup } from "@aether/core/application/rest
 import { services } from "@aether/core/application/state";
 import { planRestore } from "@aether/core/backup/plan";
 import { registry } from "@aether/core/registry";
+import { serviceHint } from "@aether/core/scheduler/owned";
 import { instancesToMeasure } from "@aether/core/scheduler/usage";
 import { memberOf, readyCluster } from "@aether/core/testing/rules-bench";
 import { specOf } from "@aether/core/workload-spec/testing/specs";
@@ -179,6 +180,18 @@ describe("a service's workloads", () => {
     await site.deploy(serviceText(1));
     expect([site.split(), site.world.count("deployment")]).toEqual(["web-r3 100% ×4", 1]);
   });
+});
+
+it("an application's name gives the figures of all its services, and elsewhere their names", async () => {
+  const { world } = await servingSite(serviceText(1) + serviceText(1, "", "0", "api"));
+  const [admin, stranger] = [
+    { name: "admin", role: "operator" },
+    { name: "bob@blog", role: "operator" },
+  ] as const;
+  expect(instancesToMeasure(world, admin, { workload: "shop" })).toHaveLength(8);
+  expect(JSON.stringify(serviceHint(world, admin, "shop"))).toMatch(/shop is an application.*name one of its services: api, web/);
+  expect(JSON.stringify(instancesToMeasure(world, stranger, { workload: "shop" }))).toContain("there is no workload");
+  expect(serviceHint(world, stranger, "shop")).toBeUndefined();
 });
 
 it("a late receipt for a removed routing confirms nothing of the next one under that name", async () => {

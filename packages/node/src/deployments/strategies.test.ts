@@ -204,6 +204,16 @@ describe("a bad release is taken back", () => {
     await site.pass(30_000);
     expect(site.running()).toBe("api-r1 ×4, web-r1 ×4");
   });
+
+  it("and each of those names the one that has failed, not another that was taken along", async () => {
+    const all = (release: number, fault: string): string =>
+      ["api", "cache"].map((name) => serviceText(release, "", "0", name)).join("") +
+      serviceText(release, `${short}strategy = "canary"`, fault);
+    const site = await servingSite(all(1, "0"));
+    await site.deploy(all(2, "0.05"));
+    await site.pass(30_000);
+    for (const id of ["api.2", "cache.2"]) expect(site.deployment(id).reason).toContain("together with web.2");
+  });
 });
 
 describe("a deployment waits", () => {

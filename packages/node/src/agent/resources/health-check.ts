@@ -2,7 +2,7 @@
 import { addAbortListener, once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { get as getSecurely } from "node:https";
-import { connect } from "node:net";
+import { connect, isIPv6 } from "node:net";
 import { finished } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { InstanceCheck } from "@aether/core/routing/spec";
@@ -51,9 +51,18 @@ async function askPort(task: Task, check: Check, signal: AbortSignal, secrets: S
   const { path = "/" } = check;
   const declared = portOfCheck(task.template, check);
   const port = task.ports[declared?.name ?? ""] ?? 0;
-  if (check.type === "tcp") return ask(task.host, { port }, signal);
-  const headers = await headersOf(task, check, secrets);
-  return ask(task.host, { port, path, isTls: declared?.protocol === "https", headers }, signal);
+  const http = check.type !== "tcp" && {
+    path,
+    isTls: declared?.protocol === "https",
+    headers: await headersOf(task, check, secrets),
+  };
+  return ask(task.host, { port, ...http }, signal).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "ECONNREFUSED" || declared === undefined) throw error;
+    // The usual cause is a program that listens on a port of its own choice.
+    const references = `${declared === task.template.ports[0] ? "$PORT or " : ""}\${ports:${declared.name}}`;
+    const address = isIPv6(task.host) ? `[${task.host}]:${port}` : `${task.host}:${port}`;
+    return { reason: `nothing listens on ${address}; the program must listen on ${references}`, output: "" };
+  });
 }
 
 async function ask(host: string, check: Omit<InstanceCheck, "timeoutMs">, signal: AbortSignal): Promise<Failure> {
