@@ -94,7 +94,7 @@ it("an unknown secret gets a warning, unless a store is asked for it", async () 
   const all = (...paths: string[]) => using(`environment.A = "${paths.map((path) => `\${secrets:${path}}`).join("")}"`);
   expect(await unknownNames(api, all("shop/key", "apps/db#word", "shop/keys", "no/such"))).toEqual([
     "the cluster has no secret shop/keys; did you mean shop/key?",
-    "the cluster has no secret no/such; unless a node's file has it: aether secret set no/such",
+    "the cluster has no secret no/such; unless a node's file has it: aether secret set no/such -",
   ]);
   expect(await unknownNames(api, all("token", "shop/key"), "acme")).toEqual([
     expect.stringMatching(/set tenants\/acme\/shop\/key$/),

@@ -47,7 +47,7 @@ async function unknownSecrets(api: Api, all: readonly Named[], tenant?: string, 
       const name = path.slice(inTenant("", ownTenant).length);
       // A tenant's people cannot list the stores.
       const where = declared === null ? "a secret store or a node's file" : "a node's file";
-      const hint = near === undefined ? `unless ${where} has it: aether secret set ${name}` : `did you mean ${near}?`;
+      const hint = near === undefined ? `unless ${where} has it: aether secret set ${name} -` : `did you mean ${near}?`;
       return `the cluster has no secret ${name}; ${hint}`;
     });
 }
