@@ -17,8 +17,12 @@ export async function withFeature<A>(
     return await use(connection);
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
-    // A single key may need a higher level than its command; the member's own words name it.
-    if (error.reason === "feature_level" && !(Number(/feature level (\d+)/.exec(error.message)?.[1]) > level))
+    // A single key may need a higher level than its command; the member's own words name it, or the agent that is too old.
+    if (
+      error.reason === "feature_level" &&
+      !error.message.includes("the agent of ") &&
+      !(Number(/feature level (\d+)/.exec(error.message)?.[1]) > level)
+    )
       throw new Failure(error.code, `${things} need feature level ${level}, and this cluster is below it`, error.hint);
     if (error.reason !== "not_found" || !error.message.startsWith("there is nothing at ")) throw error;
     throw new Failure(

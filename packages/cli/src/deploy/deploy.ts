@@ -6,12 +6,14 @@ import { parseBlueprint, type Blueprint } from "@aether/core/blueprint/parse";
 import { declaredService } from "@aether/core/blueprint/service";
 import { decodeToml } from "@aether/core/config/toml-text";
 import { isName, name as nameValue } from "@aether/core/workload-file/values";
+import { level6RouteKeys } from "@aether/core/routing/features";
 import type { Written } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { readContexts } from "../context/contexts.ts";
+import { requireLevel } from "../context/require-level.ts";
 import { pinnedPolicy } from "../scaling/pin-model.ts";
 import type { Invocation, Run } from "../shell/command.ts";
-import { exit, Failure, usage } from "../shell/failure.ts";
+import { exit, usage } from "../shell/failure.ts";
 import { refuseOtherKind } from "../shell/file-kind.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
@@ -101,6 +103,8 @@ async function submit(
   }
   const jobs = [];
   for (const job of parsedJobs) jobs.push(declaredJob(job, await pinnedSpec(job.workload, connection, shell, !dryRun)));
+  const routeKeys = level6RouteKeys({ routes: services.flatMap(({ content }) => content.routes) });
+  await requireLevel(connection.api, 6, ...routeKeys, ...(jobs.length > 0 ? ["[[jobs]]"] : []));
   const body = {
     tenant,
     stage: call.text("stage"),
@@ -114,13 +118,5 @@ async function submit(
     body,
     idempotencyKey: randomUUID(),
   });
-  const plan = written.answer as DeployPlan;
-  // An older member ignores the key, and would release without the migration. The dry run that comes first finds that out.
-  if (jobs.length > 0 && plan.jobs === undefined)
-    throw new Failure(
-      exit.rejected,
-      "[[jobs]] needs feature level 6, and this cluster is below it",
-      "see: aether cluster upgrade --help",
-    );
-  return plan;
+  return written.answer as DeployPlan;
 }

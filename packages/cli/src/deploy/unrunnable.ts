@@ -45,6 +45,7 @@ const lacks = ["program", "user", "folder", "driver", "container", "vm", "qemu",
 const remedies: Readonly<Record<string, string>> = {
   ...Object.fromEntries(["pool", "class", "node", "labels"].map((reason) => [reason, unmatched])),
   ...Object.fromEntries(lacks.map((reason) => [reason, missing])),
+  "level-6": "upgrade the agents (docs/upgrades.md), or leave the key out; then deploy again",
 };
 
 /** Rolls it back, so that the corrected blueprint does not queue behind it, and throws. Returns if some node may still take it. */

@@ -1,7 +1,9 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/api/client-paths";
+import { level6Flags } from "@aether/core/entrance/limits";
 import type { EntranceShown } from "@aether/core/entrance/routes";
 import type { Api, ClusterAnswer } from "../context/api.ts";
+import { requireLevel } from "../context/require-level.ts";
 import { readActiveAgents } from "../node/roster.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
@@ -37,6 +39,7 @@ async function open(api: Api, call: Invocation, nodes: readonly string[]): Promi
   const all = new Map((await readEntrances(api)).entrances.map(({ node, settings }) => [node, settings]));
   for (const node of nodes) {
     const settings = withFlags(call, all.get(node) ?? (isLocal ? await localDefaults([...all.values()]) : machineDefaults));
+    await requireLevel(api, 6, ...level6Flags(settings));
     await api.call("PUT", apiPaths.entrances.open(node), { body: settings, idempotencyKey: randomUUID() });
     all.set(node, settings);
   }

@@ -1,4 +1,4 @@
-/** One member with an agent, and the commands of an earlier release and of today to type at it. */
+/** Members with agents, and the commands of an earlier release and of today to type at it. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect } from "vitest";
@@ -8,11 +8,12 @@ import { Operator } from "./operator.ts";
 import type { ReleaseFixture } from "./release-fixtures.ts";
 import { installRelease } from "./releases.ts";
 
-const cluster = `[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n`;
+const cluster = (size: number): string =>
+  `[cluster]\nname = "{name}"\nsize = ${size}\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n`;
 
 /** Call it in a `describe`, with whose end the cluster ends. */
-export function earlierCluster(release: ReleaseFixture) {
-  const operator = new Operator("previous", cluster);
+export function earlierCluster(release: ReleaseFixture, size = 1) {
+  const operator = new Operator("previous", cluster(size));
   const oldCommand = installRelease(release, join(operator.folder, "previous")).command;
   afterAll(() => operator.dispose());
 

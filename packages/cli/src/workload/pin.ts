@@ -2,16 +2,17 @@
 import { basename } from "node:path";
 import type { ParsedWorkload, Source } from "@aether/core/workload-file/parse";
 import { kindOf, toSpec, type Pinned } from "@aether/core/workload-file/to-spec";
+import { level6Keys } from "@aether/core/workload-spec/level6";
 import type { WorkloadSpec } from "@aether/core/workload-spec/spec";
 import { digestOfFile } from "@aether/node/agent/artifact-folder";
 import { resolveArtifact, uploadArtifact, withFileOf } from "../artifact/artifacts.ts";
 import { readProcessors } from "../artifact/processors.ts";
 import { expectCommand, expectRunnable, type Processors } from "../artifact/runnable.ts";
 import type { Connection } from "../context/connection.ts";
+import { requireLevel } from "../context/require-level.ts";
 import { ownTenant } from "../identity/person.ts";
 import { Failure } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
-import { expectLevel } from "./level.ts";
 
 export async function pinnedSpec(
   { file, sources }: ParsedWorkload,
@@ -39,7 +40,7 @@ export async function pinnedSpec(
   const tenant = await ownTenant(connection.context);
   const spec = toSpec(file, pinned);
   if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack === false);
-  await expectLevel(connection.api, spec);
+  await requireLevel(connection.api, 6, ...level6Keys(spec));
   return { ...(tenant !== undefined && { tenant }), ...spec };
 }
 

@@ -1,10 +1,8 @@
 import { expect, it } from "vitest";
 import { parseBlueprint } from "@aether/core/blueprint/parse";
-import { specOf } from "@aether/core/workload-spec/testing/specs";
 import type { Api } from "../context/api.ts";
 import { blueprintText, previewOf } from "../deploy/preview.ts";
 import { exit, Failure } from "../shell/failure.ts";
-import { expectLevel } from "./level.ts";
 import { unknownNames } from "./unknown-names.ts";
 
 function preview(text: string) {
@@ -97,17 +95,10 @@ it("an unknown secret gets a warning, unless a store is asked for it", async () 
     "the cluster has no secret no/such; unless a node's file has it: aether secret set no/such -",
   ]);
   expect(await unknownNames(api, all("token", "shop/key"), "acme")).toEqual([
-    expect.stringMatching(/set tenants\/acme\/shop\/key$/),
+    expect.stringMatching(/set tenants\/acme\/shop\/key -$/),
   ]);
   expect(await unknownNames(apiWith({ "/v1/secrets": { secrets: [{ name: "token" }] } }), all("token"), "acme", "acme")).toEqual(
     [],
   );
   expect(await unknownNames(apiWith({}), all("no/such"))).toEqual([]);
-});
-
-it("a key of level 6 is not sent to a cluster that would drop it", async () => {
-  const readiness = { type: "tcp", intervalMs: 100, timeoutMs: 100, graceMs: 0, failures: 1 } as const;
-  const at = (featureLevel: number) => expectLevel(apiWith({ "/v1/member": { featureLevel } }), specOf({}, { readiness }));
-  await expect(at(5)).rejects.toThrow("[readiness] needs feature level 6");
-  await expect(at(6)).resolves.toBeUndefined();
 });

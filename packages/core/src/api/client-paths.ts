@@ -22,6 +22,7 @@ export const apiPaths = {
   },
   cluster: {
     get: "/v1/cluster",
+    level: "/v1/feature-level",
     scale: "/v1/cluster/scale",
     bootstrap: "/v1/bootstrap",
     command: "/v1/commands",

@@ -72,6 +72,16 @@ export const clusterRoutes = routeGroup("cluster", "The cluster as a whole.", {
       return reject("not_found", "there is no cluster here yet", "aether cluster bootstrap --config FILE initialises it");
     },
   }),
+  level: route({
+    method: "GET",
+    path: "/v1/feature-level",
+    roles: readers,
+    tenants: "own",
+    summary: "The cluster's feature level",
+    description: "A member below 0.6.0 lacks this route, and ignores the fields of a request that it does not know.",
+    success: named("FeatureLevel", Schema.Struct({ featureLevel: Count })),
+    read: (world) => ({ featureLevel: theCluster(world)?.row.featureLevel ?? 1 }),
+  }),
   scale: route({
     method: "POST",
     path: "/v1/cluster/scale",

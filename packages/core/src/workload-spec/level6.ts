@@ -29,7 +29,8 @@ const specKeys: Keys<WorkloadSpec> = {
 
 const used = <T>(keys: Keys<T>, value: T): readonly string[] => Object.keys(keys).filter((key) => keys[key]?.(value));
 
-export const needsLevel6Agent = (template: Template): boolean => used(templateKeys, template).length > 0;
+export const level6AgentKeys = (template: Template): readonly string[] => used(templateKeys, template);
+export const needsLevel6Agent = (template: Template): boolean => level6AgentKeys(template).length > 0;
 
 export const level6Keys = (spec: WorkloadSpec): readonly string[] => [
   ...used(templateKeys, spec.template),

@@ -1,5 +1,5 @@
 /** What a template asks of a node besides room. The node checks each before it bids (docs/internals/workloads.md). */
-import { needsLevel6Agent } from "./level6.ts";
+import { level6AgentKeys } from "./level6.ts";
 import { storageKey } from "./storage.ts";
 import type { Template } from "./spec.ts";
 import { hasLevel4Volumes } from "./volume-rules.ts";
@@ -16,7 +16,8 @@ export function needsOf(template: Template, tenant: string | undefined): readonl
       ...volumes.flatMap(({ owner }) => (owner === undefined ? [] : `user:${owner}`)),
       ...(hasLevel4Volumes(template) ? ["volume-settings"] : []),
       ...(hasNameSettings(template) ? ["names"] : []),
-      ...(needsLevel6Agent(template) ? ["level-6"] : []),
+      // An older agent answers that it does not know this need, and so names the key.
+      ...level6AgentKeys(template).map((key) => `level-6:${key}`),
       ...mounts.map(({ source }) => `folder:${source}`),
       ...(kind === "vm" && mounts.length > 0 ? ["virtiofs"] : []),
       ...secretsOf(template).map((path) => `secret:${tenant === undefined ? "" : `tenants/${tenant}/`}${path}`),

@@ -50,14 +50,15 @@ describe("role × route", () => {
         })
         .join("; ");
     expect(open("viewer")).toBe(
-      "operators: renew; rotation: certificate; access: logs; artifacts: list get copies; workloads: list get volumes; tenants: list get; " +
+      "cluster: level; operators: renew; rotation: certificate; access: logs; artifacts: list get copies; " +
+        "workloads: list usage get volumes; tenants: list get; " +
         "volumeBackups: list get jobs job; services: list get; secrets: list get; logins: logout; " +
         "entrances: list; routings: list; tls: list; " +
         "applications: list get; scaling: get model; deployments: list get traffic; log: history auction",
     );
     expect(open("operator")).toBe(
-      "operators: renew; rotation: certificate; access: logs exec; artifacts: list get remove copies upload append; " +
-        "workloads: list get declare stop start restart recover remove volumes promoteVolume deleteVolume; tenants: list get; " +
+      "cluster: level; operators: renew; rotation: certificate; access: logs exec; artifacts: list get remove copies upload append; " +
+        "workloads: list usage get declare stop start restart recover remove volumes promoteVolume deleteVolume; tenants: list get; " +
         "volumeBackups: list get request jobs job cancel; services: list get; secrets: list get set remove; logins: logout; " +
         "entrances: list; routings: list; tls: list; " +
         "applications: deploy list get scale revert remove; scaling: get model; " +

@@ -79,6 +79,8 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
   const [, kind = "", what = ""] = /^([^:]*):(.*)$/s.exec(need) ?? [];
   const [first = "", second = ""] = what.split(/[:/]/);
   switch (kind) {
+    case "level-6":
+      return null;
     case "program":
       return lackOfProgram(what);
     case "user":

@@ -16,7 +16,6 @@ const runtimes: Makers<Runtime> = {
 
 /** Further needs without an argument. */
 const helpers: Makers<Pick<Runtime, "probe">> = {
-  "level-6": () => ({ probe: () => Promise.resolve(null) }),
   names: () => ({ probe: () => Promise.resolve(null) }),
   "volume-settings": () => ({ probe: () => Promise.resolve(null) }),
   virtiofs: async () => ({ probe: (await import("./vm/virtiofs.ts")).probeVirtiofs }),
