@@ -9,7 +9,8 @@ import { Operator } from "../testing/operator.ts";
 
 const patiently = { timeout: 90_000, interval: 100 };
 /** It knows nothing of graceful stops. */
-const server = `http.createServer((q, a) => q.resume().on("end", () => setTimeout(() => a.end(process.env.AETHER_INSTANCE), 40)))
+const server = `http.createServer((q, a) => q.resume().on("end", () =>
+  setTimeout(() => a.writeHead(+process.env.STATUS).end(process.env.AETHER_INSTANCE), 40)))
   .listen(process.env.PORT, "127.0.0.1")`;
 /** Two kept-alive connections and one new one at a time. It repeats nothing. */
 const client = `
@@ -46,17 +47,18 @@ describe("a lasting address on a local cluster", { timeout: 300_000 }, () => {
     expect(ended.code, ended.stdout + ended.stderr).toBe(0);
     return ended.stdout;
   }
-  async function deploy(release: number): Promise<void> {
+  async function deploy(release: number, status = 200): Promise<void> {
+    const observe = status === 200 ? "0s" : "60s";
     const small = 'cpu = 0.2\nmemory = "128MiB"';
     writeFileSync(
       join(operator.folder, "pair.toml"),
       `name = "pair"
-      deployment = { strategy = "rolling", healthy_for = "0s", hold = "0s", observe = "0s", batch = 50, evaluate_every = "200ms" }
+      deployment = { strategy = "rolling", healthy_for = "0s", hold = "0s", observe = "${observe}", batch = 50, evaluate_every = "200ms" }
       [[services]]
       name = "api"\n${small}
       instances = 2
       command = ${JSON.stringify(["node", "-e", server])}
-      environment = { RELEASE = "${release}" }
+      environment = { RELEASE = "${release}", STATUS = "${status}" }
       ports = [{ service = 8123 }]
       health = { interval = "300ms", timeout = "20s" }
       constraints = { nodes = ["a1", "a2"] }
@@ -97,6 +99,13 @@ describe("a lasting address on a local cluster", { timeout: 300_000 }, () => {
     await deploy(2);
     await expectAnswersOf("api-r2.0", "api-r2.1");
     await expectNamesResolve();
+  });
+
+  it("tells the leader of a release that fails its callers' requests, which is rolled back", async () => {
+    await deploy(3, 500);
+    const shown = () => aether("deploy show api.3");
+    await expect.poll(shown, { ...patiently, interval: 500 }).toMatch(/(?=.*rolled.back)(?=.*requests failed, against)/s);
+    await expectAnswersOf("api-r2.0", "api-r2.1");
   });
 
   it("follows a scale-down and a drain, also while the client's agent starts again", async () => {

@@ -31,17 +31,24 @@ export type EndpointEvent = EventOf<(typeof endpointEvents)[number]>;
 
 export const addressLevel = 6;
 
+/** What a node without a leader asks of an instance. Without one it only connects. */
+const Check = Schema.Struct({
+  port: Name,
+  timeoutMs: Index,
+  path: Schema.optionalKey(text(1_024)),
+  isTls: Schema.optionalKey(Schema.Boolean),
+  headers: Schema.optionalKey(Schema.Record(Schema.String, text(4_096))),
+});
+
 export const AddressFields = Schema.Struct({
   tenant: Schema.optionalKey(Name),
   /** `port` leads to the instances' port of that name. `isFixed`: instances have the same number on their nodes. */
   ports: listOf(Schema.Struct({ ...port, isFixed: Schema.Boolean }), 96),
   /** The workloads whose endpoints get connections, the stable release first. Weights add up to 10,000. */
-  sides: listOf(Schema.Struct({ workload: Name, weight: between(0, 10_000) }), 2),
+  sides: listOf(Schema.Struct({ workload: Name, weight: between(0, 10_000), check: Schema.optionalKey(Check) }), 2),
   hasContainers: Schema.Boolean,
   /** How long an instance that leaves may keep its connections. */
   drainMs: Index,
-  /** What a node without a leader asks of an instance. Absent: only a connection. */
-  check: Schema.optionalKey(Schema.Struct({ port: Name, path: text(1_024) })),
 });
 
 /** The id is the service's name. */

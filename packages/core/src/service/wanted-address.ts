@@ -4,7 +4,7 @@ import { services, type Service } from "../application/state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import type { World } from "../kernel/world.ts";
 import { defaultDrain, wholeWeight } from "../routing/spec.ts";
-import { portOfCheck } from "../workload-spec/checks.ts";
+import { remoteCheckOf } from "../workload-spec/checks.ts";
 import type { WorkloadSpec } from "../workload-spec/spec.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
@@ -17,7 +17,7 @@ export function wantedAddress(world: World, name: string): AddressRow | undefine
   if (service !== undefined) return ofService(world, service);
   const row = world.get(workloads, name)?.row;
   if (row === undefined || isRemoved(row.wanted) || row.spec.type === "job") return undefined;
-  return addressOf([row.spec], [{ workload: name, weight: wholeWeight }], defaultDrain.requestsMs);
+  return addressOf([row.spec], [sideOf(name, wholeWeight, row.spec)], defaultDrain.requestsMs);
 }
 
 /** The shares are those of the service's routing, which exists only for a service with routes. */
@@ -31,7 +31,7 @@ function ofService(world: World, service: Service): AddressRow | undefined {
   const isHidden = stable === undefined && split === null;
   return addressOf(
     releases.map(({ spec }) => spec),
-    isHidden ? [] : running.map(({ workload }, at) => ({ workload, weight: weights[at] ?? 0 })),
+    isHidden ? [] : running.map(({ workload, release }, at) => sideOf(workload, weights[at] ?? 0, release.spec)),
     releases[0]?.drain.requestsMs ?? defaultDrain.requestsMs,
   );
 }
@@ -47,19 +47,23 @@ function addressOf(specs: readonly WorkloadSpec[], sides: AddressRow["sides"], d
   const ports = all.filter((one, at) => all.findIndex(({ name, port }) => name === one.name && port === one.port) === at);
   const [first] = specs;
   if (first === undefined || ports.length === 0) return undefined;
-  const check = checkOf(first);
   return {
     ...(first.tenant !== undefined && { tenant: first.tenant }),
     ports,
     sides,
     hasContainers: specs.some(({ template }) => template.kind === "container"),
     drainMs,
-    ...(check !== undefined && { check }),
   };
 }
 
-function checkOf({ template }: WorkloadSpec): AddressRow["check"] {
-  const check = template.readiness ?? template.health;
-  const port = check?.type === "http" ? portOfCheck(template, check) : undefined;
-  return port?.protocol === "http" ? { port: port.name, path: check?.path ?? "/" } : undefined;
+/** Every agent gets the row, so it stays small. Another header may be a password that was written into the file. */
+const publicHeaders = /^(?:host|accept(?:-\w+)?|user-agent|x-forwarded-\w+)$/i;
+const checkCharsMax = 512;
+
+function sideOf(workload: string, weight: number, { template }: WorkloadSpec): AddressRow["sides"][number] {
+  const check = remoteCheckOf(template);
+  if (check === undefined) return { workload, weight };
+  const isPublic =
+    JSON.stringify(check).length <= checkCharsMax && Object.keys(check.headers ?? {}).every((name) => publicHeaders.test(name));
+  return { workload, weight, check: isPublic ? check : { port: check.port, timeoutMs: check.timeoutMs } };
 }

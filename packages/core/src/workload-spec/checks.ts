@@ -18,6 +18,37 @@ export const portOfCheck = ({ ports }: Template, check: Check) =>
 export const isVisitorLike = (template: Template, check: Check): boolean =>
   check.type === "http" && portOfCheck(template, check) === template.ports[0];
 
+/** The headers by which a check passes for a visitor of the release's route. */
+export function visitorHeaders(template: Template, check: Check): Readonly<Record<string, string>> {
+  const route = isVisitorLike(template, check) ? template.checkRoute : undefined;
+  return { ...(route && { Host: route.host }), ...(route?.isTls === true && { "X-Forwarded-Proto": "https" }) };
+}
+
+/** Without `path` it only connects. `port` is the name. */
+export interface RemoteCheck {
+  readonly port: string;
+  readonly timeoutMs: number;
+  readonly path?: string;
+  readonly isTls?: boolean;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** As far as another node can make it: a command runs only on the instance's node, and no other gets a secret of the workload. */
+export function remoteCheckOf(template: Template): RemoteCheck | undefined {
+  const check = template.readiness ?? template.health;
+  const declared = check === undefined || check.type === "exec" ? undefined : portOfCheck(template, check);
+  if (check === undefined || declared === undefined) return undefined;
+  const [{ timeoutMs, path = "/", headers = {} }, port] = [check, declared.name];
+  if (check.type === "tcp" || Object.values(headers).some((text) => text.includes("${"))) return { port, timeoutMs };
+  return {
+    port,
+    timeoutMs,
+    path,
+    isTls: declared.protocol === "https",
+    headers: { ...visitorHeaders(template, check), ...headers },
+  };
+}
+
 const headersMax = 16;
 /** They would make the request another one than a plain GET. */
 const framingHeaders = /^(?:content-length|transfer-encoding|connection|upgrade|expect|trailer)$/i;

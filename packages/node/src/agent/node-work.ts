@@ -18,7 +18,7 @@ import type { AgentFolder } from "./folder.ts";
 import { NodeNames } from "./names/node-names.ts";
 import type { AgentPorts, Orders, Work } from "./ports.ts";
 import type { Replicator } from "./replication/replicator.ts";
-import { checkHealth } from "./resources/health-check.ts";
+import { checkHealth, checkInstance } from "./resources/health-check.ts";
 import type { PortClaims } from "./resources/addresses.ts";
 import { PortHolds } from "./resources/port-holds.ts";
 import { Resources } from "./resources/resources.ts";
@@ -110,7 +110,7 @@ export class NodeWork implements Work {
     this.#runtimes = runtimes;
     this.#needs = new Needs(o.clock, (need) => probeNeed(need, runtimes, readSecret, this.#supervisor.tasks));
     this.#meter = new Meter(o.folder.path, runtimes.launcher);
-    this.names = new NodeNames({ ...o, launcher: runtimes.launcher, supervisor: () => this.#supervisor });
+    this.names = new NodeNames({ ...o, checkInstance, launcher: runtimes.launcher, supervisor: () => this.#supervisor });
     const secrets = new TaskSecrets(o);
     this.#resources = new Resources({
       ...o,
@@ -166,7 +166,7 @@ export class NodeWork implements Work {
 
   obey(orders: Orders): void {
     this.#view = orders.view;
-    this.names.leaseUntil = orders.leaseUntil;
+    this.names.obey(orders);
     const leaseCounts = this.#deadman.renew(orders.leaseUntil, ownView(orders.view, this.#o.node)?.watchdog);
     this.#supervisor.obey(leaseCounts ? orders : { ...orders, leaseUntil: 0 });
     this.#replicate(orders);

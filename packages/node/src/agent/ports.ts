@@ -27,6 +27,8 @@ export interface View {
   readonly things: Readonly<Record<string, unknown>>;
   /** Things that need a newer agent. `things` has their last readable form, if there was one. */
   readonly refused: readonly string[];
+  /** The feature level that it was rendered at. Absent below 6. */
+  readonly level?: number;
 }
 
 export interface Orders {

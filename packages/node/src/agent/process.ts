@@ -136,7 +136,7 @@ export class AgentProcess {
         ["alert-command", async (body) => (await import("./alert-command.ts")).runAlertCommand(this.#folder.path, body as never)],
         [probeTopic, (body) => answerProbe(body as Probe)],
         [challengeTopic, entrance.answersChallenge],
-        [trafficTopic, (body) => entrance.traffic(body)],
+        [trafficTopic, (body) => (Array.isArray(body) ? entrance : work.names).traffic(body)],
         [cpuTopic, (body) => work.cpuOf(body as string[])],
         [usageTopic, (body) => work.usageOf(body as string[] | null)],
         [bidTopic, (body, withinMs) => work.bid(body as Announcement, withinMs)],

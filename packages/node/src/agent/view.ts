@@ -14,6 +14,7 @@ export function nextView(before: View, frame: Frame<"view">): View {
     epoch: { generation: frame.epoch.generation, index: frame.epoch.index },
     things: { ...Object.fromEntries(Object.entries(before.things).filter(([thing]) => stays(thing))), ...frame.things },
     refused: [...new Set([...before.refused.filter(stays), ...refused])].toSorted(),
+    ...(frame.level >= 6 && { level: frame.level }),
   };
 }
 

@@ -6,10 +6,9 @@ import type { Command } from "@aether/core/kernel/command";
 import { serviceOf } from "@aether/core/release/release";
 import { sidesMax } from "@aether/core/routing/spec";
 import type { TrafficReading } from "@aether/core/routing/traffic";
-import { trafficReader } from "../routing/read-traffic.ts";
 import type { NodeController } from "../runner/controller.ts";
 import type { Question, Reply } from "../sessions/questions.ts";
-import { isEvidence, StageMeter } from "./stage-meter.ts";
+import { isEvidence, readStages, StageMeter } from "./stage-meter.ts";
 
 /** While the start of a stage cannot be noted. */
 const retryMs = 500;
@@ -27,7 +26,6 @@ export const judgeController = (ports: {
   name: "verdicts",
   watches: [deployments.name],
   start({ world, wakeIn, wake }) {
-    const read = trafficReader(world, (question) => ports.askAgents(question));
     let watches = new Map<string, Watch>();
 
     function watchOf(deployment: Deployment): Watch {
@@ -49,10 +47,14 @@ export const judgeController = (ports: {
           return [];
         }
         for (const { watch } of due) watch.at = now;
-        const readings = await read(due.map(({ deployment }) => serviceOf(deployment.id)));
+        const readings = await readStages(
+          world,
+          (question) => ports.askAgents(question),
+          due.map(({ deployment }) => deployment),
+        );
         wake();
-        return due.flatMap(({ deployment, watch }) =>
-          isEvidence(world, deployment, readings) ? [commandOf(deployment.id, watch, readings)] : [],
+        return due.flatMap(({ deployment, watch }, at) =>
+          isEvidence(world, deployment, readings[at] ?? []) ? [commandOf(deployment.id, watch, readings[at] ?? [])] : [],
         );
       },
     };

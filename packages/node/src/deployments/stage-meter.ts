@@ -5,6 +5,20 @@ import { liveEntrances } from "@aether/core/entrance/state";
 import type { World } from "@aether/core/kernel/world";
 import { serviceOf, workloadName } from "@aether/core/release/release";
 import { addTraffic, noTraffic, TrafficMeter, type Traffic, type TrafficReading } from "@aether/core/routing/traffic";
+import { readRelays } from "../routing/read-relays.ts";
+import { trafficReader } from "../routing/read-traffic.ts";
+import type { Question, Reply } from "../sessions/questions.ts";
+
+/** The readings for each of the deployments: from the entrances, or for a release without routes from the relays. */
+export async function readStages(
+  world: World,
+  ask: (question: Question) => Promise<readonly Reply[]>,
+  all: readonly Deployment[],
+): Promise<readonly (readonly TrafficReading[])[]> {
+  const isRouted = ({ row }: Deployment): boolean => row.release.routes.length > 0;
+  const ofEntrances = trafficReader(world, ask)(all.filter(isRouted).map(({ id }) => serviceOf(id)));
+  return Promise.all(all.map((one) => (isRouted(one) ? ofEntrances : readRelays(world, ask, serviceOf(one.id)))));
+}
 
 export class StageMeter {
   readonly #meter: TrafficMeter;

@@ -41,6 +41,18 @@ describe("a lasting address", () => {
     expect(shares()).toEqual(["web-r1 100%"]);
   });
 
+  it("has each release's own check, without a header that may be a password", async () => {
+    const { site, row } = openSite();
+    const checked = (release: number, header: string): string =>
+      serviceText(release, `readiness = { path = "/r${release}", headers = { ${header} = "a" } }`) + client('"web"');
+    await site.deploy(checked(1, "Accept"));
+    await site.deploy(checked(2, "Authorization"), "canary");
+    expect(row()?.sides.map(({ check }) => [check?.port, check?.path, check?.headers])).toEqual([
+      ["http", "/r1", { Host: "web.example.com", Accept: "a" }],
+      ["http", undefined, undefined],
+    ]);
+  });
+
   it.each([
     [
       [{}, {}],

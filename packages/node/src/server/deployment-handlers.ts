@@ -3,10 +3,8 @@ import { deploymentRoutes } from "@aether/core/application/routes";
 import { noDeployment, visibleDeployment } from "@aether/core/application/steering-rules";
 import { limitsOf } from "@aether/core/application/verdict-rules";
 import { judge } from "@aether/core/deployment/judge";
-import { serviceOf } from "@aether/core/release/release";
-import { isEvidence, StageMeter } from "../deployments/stage-meter.ts";
+import { isEvidence, readStages, StageMeter } from "../deployments/stage-meter.ts";
 import { readPoint } from "../gateway/operations.ts";
-import { trafficReader } from "../routing/read-traffic.ts";
 import type { AgentParts } from "./agent-handlers.ts";
 import type { WorldParts } from "./declared-handlers.ts";
 import { handle, type Handler } from "./handler.ts";
@@ -20,7 +18,7 @@ export const deploymentHandlers: readonly Handler<WorldParts & AgentParts>[] = [
     if (deployment === undefined) return noDeployment(id);
     if (deployment.row.stage?.baseline == null) return { judgement: null };
     const meter = new StageMeter(world, deployment);
-    const readings = await trafficReader(world, (question) => d.agents.ask(question))([serviceOf(id)]);
+    const [readings = []] = await readStages(world, (question) => d.agents.ask(question), [deployment]);
     const { stable, candidate } = meter.advance(readings);
     return { judgement: isEvidence(world, deployment, readings) ? judge(stable, candidate, limitsOf(deployment.row)) : null };
   }),

@@ -20,11 +20,14 @@ export const samples = [
       ports: [{ name: "http", protocol: "http", port: 8000, isFixed: false }],
       sides: [
         { workload: "api-r1", weight: 9_500 },
-        { workload: "api-r2", weight: 500 },
+        {
+          workload: "api-r2",
+          weight: 500,
+          check: { port: "http", timeoutMs: 2_000, path: "/ready", isTls: false, headers: { Host: "api.example.com" } },
+        },
       ],
       hasContainers: false,
       drainMs: 30_000,
-      check: { port: "http", path: "/ready" },
     },
   }),
   AddressRemoved.of("api", {}),

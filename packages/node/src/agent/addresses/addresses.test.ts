@@ -8,12 +8,13 @@ import { endpointOf } from "@aether/core/service/endpoint";
 import { specOf } from "@aether/core/workload-spec/testing/specs";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { freePort } from "../../testing/cluster-harness.ts";
+import { InstanceChecks } from "../entrance/instance-checks.ts";
 import { Directory } from "../names/directory.ts";
 import { hostsText } from "../names/hosts-file.ts";
+import { checkInstance } from "../resources/health-check.ts";
 import type { Task } from "../runtime/runtime.ts";
-import { addressFor, forwardsOf, newBinding, withPorts } from "./bindings.ts";
+import { addressFor, checkedOf, forwardsOf, newBinding, withPorts } from "./bindings.ts";
 import { drain } from "./drain.ts";
-import { OwnChecks } from "./own-checks.ts";
 
 const host = "127.0.0.1";
 const main = { name: "main", protocol: "http" } as const;
@@ -34,8 +35,10 @@ const taskOf = (port = 0, kind: "process" | "vm" = "process") =>
     template: specOf({}, { kind, ports: [main] }).template,
   }) as unknown as Task;
 
-async function answering(status: number, address = host): Promise<number> {
-  const server = createServer((_asked, answer) => answer.writeHead(status).end()).listen(0, address);
+async function answering(status: number | ((hostHeader?: string) => number), address = host): Promise<number> {
+  const server = createServer(({ headers }, answer) =>
+    answer.writeHead(typeof status === "number" ? status : status(headers.host)).end(),
+  ).listen(0, address);
   await once(server, "listening");
   onTestFinished(() => void server.close());
   return (server.address() as AddressInfo).port;
@@ -84,12 +87,35 @@ it.each([
   expect(forward?.sides.flatMap(({ instances }) => instances.map(({ port }) => port))).toEqual(ports);
 });
 
-it("a node without a leader prefers instances that pass their check, then those that take a connection", async () => {
-  const ports = [await answering(200), await answering(503), await freePort()];
+it("a number leads to each release's own port, when a release has changed their order", () => {
+  const port = (name: string, number: number) => ({ name, protocol: "http" as const, port: number, isFixed: false });
+  const ports = [port("api", 8_000), port("admin", 8_001), port("admin", 8_000), port("api", 8_001)];
+  const row = rowOf(0, { ports, sides: ["stable", "candidate"].map((workload) => ({ workload, weight: 5_000 })) });
+  const own = { stable: [port("api", 1), port("admin", 2)], candidate: [port("admin", 3), port("api", 4)] };
+  const binding = { ...newBinding("key", "nat", taskOf(), "api"), relayPorts: { "8000/tcp": 32_001, "8001/tcp": 32_002 } };
+  const forwards = forwardsOf(binding, row, "nat", (name) => [
+    endpointOf("a.0.a", { ...endpointRow(0), ports: own[name as keyof typeof own] }),
+  ]);
+  expect(forwards.map(({ sides }) => sides.map(({ instances }) => instances[0]?.port))).toEqual([
+    [1, 3],
+    [2, 4],
+  ]);
+});
+
+it("a node without a leader checks with the release's headers, and leaves out those that fail while another passes", async () => {
+  const ports = [await answering((name) => (name === "api.test" ? 200 : 400)), await answering(503), await freePort()];
   const all = ports.map((port) => endpointOf(`api.${port}.a`, endpointRow(port)));
-  const checks = new OwnChecks();
-  await checks.round(all.map((endpoint) => ({ endpoint, check: { port: "main", path: "/ready" } })));
-  expect([0, 1, 2].map((from) => checks.best(all.slice(from)))).toEqual(all.map((one) => [one]));
+  const check = { port: "main", timeoutMs: 20_000, path: "/ready", headers: { Host: "api.test" } };
+  const row = rowOf(80, { sides: [{ workload: "api", weight: 10_000, check }] });
+  const binding = { ...newBinding("key", "nat", taskOf(), "api"), relayPorts: { "80/tcp": 32_001 } };
+  const log = { info: () => undefined, warn: () => undefined };
+  const checks = new InstanceChecks({ clock: { now: () => 100 * performance.now() }, log, checkInstance });
+  const served = (listed: typeof all) => {
+    const failing = new Set(checks.failing(checkedOf(row, () => all)).map(({ id }) => id));
+    return forwardsOf(binding, row, "nat", () => listed, failing)[0]?.sides[0]?.instances.map(({ port }) => port);
+  };
+  await expect.poll(() => served(all), { timeout: 20_000 }).toEqual(ports.slice(0, 1));
+  expect(served(all.slice(1))).toEqual(ports.slice(1));
 });
 
 describe("an instance that is to stop", () => {

@@ -9,6 +9,7 @@ import type { AddressRow } from "@aether/core/service/address";
 import type { Endpoint } from "@aether/core/service/endpoint";
 import { portKey } from "@aether/core/workload-spec/needs";
 import { obstacleAt } from "../entrance/free-port.ts";
+import type { Checked } from "../entrance/instance-checks.ts";
 import type { ServiceAddress, Task } from "../runtime/runtime.ts";
 import type { Forward } from "./table.ts";
 
@@ -94,19 +95,47 @@ export function addressFor(task: Pick<Task, "template">, binding: Binding, row: 
   return { address, hasName: !binding.isShared && ports[0]?.port === row?.ports[0]?.port };
 }
 
-/** `instancesOf`: a workload's instances that may get connections. Ports that the service no longer has lead nowhere. */
+type InstancesOf = (workload: string) => readonly Endpoint[];
+
+/** Each instance with the check of its own release. */
+export function checkedOf(row: AddressRow | undefined, instancesOf: InstancesOf): readonly Checked[] {
+  return (row?.sides ?? []).flatMap(({ workload, check }) =>
+    instancesOf(workload).flatMap(({ id, host, ports }) => {
+      const port = ports.find(({ name, protocol }) => (check === undefined ? protocol !== "udp" : name === check.port))?.port;
+      return port === undefined ? [] : [{ id, host, port, check: check && { ...check, port } }];
+    }),
+  );
+}
+
+/** `failing`: ids of instances to leave out, unless none would be left: then the fault may be the check's or this node's. */
 export function forwardsOf(
-  { host, relayPorts, subnets }: Binding,
+  binding: Binding,
   row: AddressRow | undefined,
   means: Means,
-  instancesOf: (workload: string) => readonly Endpoint[],
+  instancesOf: InstancesOf,
+  failing: ReadonlySet<string> = new Set(),
+): readonly Forward[] {
+  const all = forwardsTo(binding, row, means, instancesOf);
+  if (failing.size === 0) return all;
+  const passing = forwardsTo(binding, row, means, (workload) => instancesOf(workload).filter(({ id }) => !failing.has(id)));
+  return passing.map((forward, at) => (forward.sides.length > 0 ? forward : (all[at] ?? forward)));
+}
+
+/** Ports that the service no longer has lead nowhere. */
+function forwardsTo(
+  { service, host, relayPorts, subnets }: Binding,
+  row: AddressRow | undefined,
+  means: Means,
+  instancesOf: InstancesOf,
 ): readonly Forward[] {
   return Object.entries(relayPorts).map(([key, relayPort]) => {
     const declared = row?.ports.filter(({ port, protocol }) => portKey(port, protocol) === key) ?? [];
-    const all = (row?.sides ?? []).map(({ workload, weight }) => ({
+    const all = (row?.sides ?? []).map(({ workload, weight }, at) => ({
+      workload,
       weight,
       instances: instancesOf(workload).flatMap((endpoint) => {
-        const found = endpoint.ports.find(({ name }) => declared.some((one) => one.name === name));
+        // A release may give a number to another of its ports. The row has the stable release's ports first.
+        const found = declared.flatMap((one) => endpoint.ports.find(({ name }) => name === one.name) ?? []).at(at === 0 ? 0 : -1);
         return found === undefined ? [] : [{ host: endpoint.host, port: found.port }];
       }),
     }));
@@ -118,7 +147,7 @@ export function forwardsOf(
     const hosts = sides.flatMap(({ instances }) => instances.map((one) => one.host));
     const isDirect =
       means === "nat" && protocol === "tcp" && kernelReaches(hosts, row?.hasContainers === true, subnets.length > 0);
-    return { host, port: Number.parseInt(key), relayPort, protocol, isDirect, subnets, sides };
+    return { service, host, port: Number.parseInt(key), relayPort, protocol, isDirect, subnets, sides };
   });
 }
 

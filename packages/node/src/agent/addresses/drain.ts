@@ -42,23 +42,41 @@ export async function drain(task: Task, { rows, directory, cgroups, isOver }: Su
   }
 }
 
-/** The TCP connections to the task's ports, by proc_net_tcp.rst. Those of a container are in its own network namespace. */
-async function peersOf(task: Task, cgroups: readonly string[]): Promise<readonly { peer: string; isOpen: boolean }[]> {
+interface Peer {
+  readonly peer: string;
+  readonly isOpen: boolean;
+}
+
+/** The TCP connections to the task's ports. Those of a container are in its own network namespace. */
+async function peersOf(task: Task, cgroups: readonly string[]): Promise<readonly Peer[]> {
   const namespaceOf = (pid: number): Promise<string> => readlink(`/proc/${pid}/ns/net`).catch(() => "");
   const pids = new Map<string, number>();
   for (const pid of [...(task.template.kind === "container" ? cgroups.flatMap(pidsIn) : []), process.pid])
     pids.set(await namespaceOf(pid), pid);
   pids.delete("");
-  const peers = [];
-  for (const pid of pids.values()) {
+  const found = Array.from(pids.values(), async (pid) => {
     const ports = task.template.ports.map(({ name, to }) => (pid === process.pid ? undefined : to) ?? task.ports[name] ?? 0);
-    const hex = ports.map((port) => port.toString(16).toUpperCase().padStart(4, "0"));
-    const line = new RegExp(`^ *\\d+: \\w+:(?:${hex.join("|")}) (\\w+:\\w+) (\\w\\w) `, "gm");
-    for (const file of ["tcp", "tcp6"])
-      for (const [, peer = "", state = ""] of (await readFile(`/proc/${pid}/net/${file}`, "latin1").catch(() => "")).matchAll(
-        line,
-      ))
-        peers.push({ peer, isOpen: openStates.has(state) });
+    if (!reads.has(pid))
+      reads.set(
+        pid,
+        readPeers(pid).finally(() => reads.delete(pid)),
+      );
+    const byPort = await reads.get(pid);
+    return ports.flatMap((port) => byPort?.get(port) ?? []);
+  });
+  return (await Promise.all(found)).flat();
+}
+
+/** Those under way. A read lists all of the node's connections, so the instances of a node that is drained share it. */
+const reads = new Map<number, ReturnType<typeof readPeers>>();
+
+/** By local port, as proc_net_tcp.rst describes the lines. */
+async function readPeers(pid: number): Promise<ReadonlyMap<number, readonly Peer[]>> {
+  const peers = [];
+  for (const file of ["tcp", "tcp6"]) {
+    const text = await readFile(`/proc/${pid}/net/${file}`, "latin1").catch(() => "");
+    for (const [, port = "", peer = "", state = ""] of text.matchAll(/^ *\d+: \w+:(\w+) (\w+:\w+) (\w\w) /gm))
+      peers.push({ port: Number.parseInt(port, 16), peer, isOpen: openStates.has(state) });
   }
-  return peers;
+  return Map.groupBy(peers, ({ port }) => port);
 }

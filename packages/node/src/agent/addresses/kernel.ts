@@ -40,8 +40,8 @@ export class Kernel {
 
   /** Why the kernel cannot translate, or null. It changes nothing. */
   lackOfNat(host: string): Promise<string | null> {
-    const sides = [{ weight: 1, instances: [{ host, port: 1 }] }];
-    const sample = { host, port: 1, relayPort: 1, protocol: "tcp", isDirect: true, subnets: [], sides } as const;
+    const sides = [{ workload: "", weight: 1, instances: [{ host, port: 1 }] }];
+    const sample = { service: "", host, port: 1, relayPort: 1, protocol: "tcp", isDirect: true, subnets: [], sides } as const;
     this.#folder.write(rulesFile, rulesOf(tableOf(this.#folder.path), [host], [sample]));
     return obstacleOf(tool("nft", "--check", "--file", this.#folder.pathOf(rulesFile)));
   }

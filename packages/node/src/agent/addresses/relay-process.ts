@@ -1,7 +1,8 @@
 /** The relay as the agent sees it: a process in a session of its own, which outlives the agent and is started again when it dies. */
+import type { SideReading } from "@aether/core/routing/traffic";
 import { exchange } from "../entrance/control-socket.ts";
 import { waitUntil, type ProxyFolder } from "../entrance/proxy-folder.ts";
-import { controlSocket, tableFile, type RelayTable } from "./table.ts";
+import { controlSocket, tableFile, trafficSocket, type RelayTable } from "./table.ts";
 
 /** Its first argument is the agent's data folder. */
 const guardScript = `trap '' HUP
@@ -11,6 +12,11 @@ echo -1000 2>/dev/null >/proc/self/oom_score_adj
 while [ -d "$data" ]; do "$@" 2>proxy.log; sleep 0.2; done
 `;
 const startMs = 20_000;
+
+/** It rejects if the relay is silent: no readings would mean that its counts begin again. */
+export async function readRelay(folder: ProxyFolder): Promise<readonly SideReading[]> {
+  return folder.runs("proxy") ? (JSON.parse(await exchange(folder.pathOf(trafficSocket), "")) as SideReading[]) : [];
+}
 
 /** Resolves with the ports that the relay cannot have, once it follows the table. One that does not answer is ended. */
 export async function applyToRelay(

@@ -1,25 +1,24 @@
 /** The lasting addresses of the services that a node's tasks use: docs/internals/names.md. Its code is loaded with the first such task. */
 import { isIPv4 } from "node:net";
 import { isDeepStrictEqual } from "node:util";
+import type { SideReading } from "@aether/core/routing/traffic";
 import type { AddressRow } from "@aether/core/service/address";
+import { InstanceChecks, type CheckPorts } from "../entrance/instance-checks.ts";
 import type { ProxyFolder } from "../entrance/proxy-folder.ts";
 import { addressesFile, type AgentFolder } from "../folder.ts";
 import type { Directory } from "../names/directory.ts";
-import type { AgentPorts } from "../ports.ts";
 import type { ServiceAddress, Task } from "../runtime/runtime.ts";
 import { obstacleOf } from "../runtime/tool.ts";
 import { reasonOf } from "../work/record.ts";
-import { addressFor, forwardsOf, keyOf, newBinding, withPorts, type Binding, type Means } from "./bindings.ts";
+import { addressFor, checkedOf, forwardsOf, keyOf, newBinding, withPorts, type Binding, type Means } from "./bindings.ts";
 import { addressFolder, clearAddresses, clearStaleTables, Kernel } from "./kernel.ts";
-import { OwnChecks } from "./own-checks.ts";
-import { applyToRelay } from "./relay-process.ts";
+import { applyToRelay, readRelay } from "./relay-process.ts";
 import { relayFlag } from "./table.ts";
 
-export interface AddressOptions {
+export interface AddressOptions extends CheckPorts {
   readonly folder: Pick<AgentFolder, "path" | "read" | "save">;
   /** The agent's private key. */
   readonly key: string;
-  readonly log: AgentPorts["log"];
   readonly directory: Directory;
   /** Those that the node has, with their files. */
   readonly tasks: () => readonly Task[];
@@ -37,15 +36,17 @@ interface Stored {
   readonly things: Readonly<Record<string, unknown>>;
 }
 
-const checkMs = 1_000;
+const lookMs = 500;
 
 export class ServiceAddresses {
   readonly #o: AddressOptions;
   readonly #folder: ProxyFolder;
   readonly #kernel: Kernel;
+  readonly #checks: InstanceChecks;
   readonly #bindings = new Map<string, Binding>();
   #means: Means = "loopback";
-  #checks: OwnChecks | undefined;
+  /** The ids of the endpoints that fail this node's own checks. */
+  #failing: ReadonlySet<string> = new Set();
   #timer: NodeJS.Timeout | undefined;
   /** What is on disk, and what the relay has. */
   #stored: Stored | null = null;
@@ -57,6 +58,7 @@ export class ServiceAddresses {
 
   constructor(o: AddressOptions) {
     this.#o = o;
+    this.#checks = new InstanceChecks(o);
     this.#folder = addressFolder(o.folder.path);
     this.#kernel = new Kernel(this.#folder, o.folder.path);
   }
@@ -122,6 +124,10 @@ export class ServiceAddresses {
     });
   }
 
+  async traffic(service: string): Promise<readonly SideReading[]> {
+    return (await readRelay(this.#folder)).filter(({ routing }) => routing === service);
+  }
+
   /** The addresses go on. */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -160,10 +166,13 @@ export class ServiceAddresses {
     for (const [key, binding] of this.#bindings)
       this.#bindings.set(key, await withPorts(binding, this.#rowOf(binding), means, [...this.#bindings.values()]));
     const forwards = [...this.#bindings.values()].flatMap((binding) =>
-      forwardsOf(binding, this.#rowOf(binding), means, (workload) => {
-        const listed = directory.instancesOf(workload, binding.tenant);
-        return this.#checks?.best(listed) ?? listed;
-      }),
+      forwardsOf(
+        binding,
+        this.#rowOf(binding),
+        means,
+        (workload) => directory.instancesOf(workload, binding.tenant),
+        this.#failing,
+      ),
     );
     let faults: readonly string[] = [];
     if (
@@ -214,18 +223,12 @@ export class ServiceAddresses {
   }
 
   #watch(): void {
-    const round = async (): Promise<void> => {
-      const checked = (this.#o.isCutOff() ? [...this.#bindings.values()] : []).flatMap((binding) => {
-        const { sides = [], check } = this.#rowOf(binding) ?? {};
-        return sides.flatMap(({ workload }) =>
-          this.#o.directory.instancesOf(workload, binding.tenant).map((endpoint) => ({ endpoint, check })),
-        );
-      });
-      if (checked.length === 0 && this.#checks === undefined) return;
-      this.#checks = checked.length === 0 ? undefined : (this.#checks ?? new OwnChecks());
-      await this.#checks?.round(checked);
-      this.changed();
-    };
-    if (!this.#isClosed) this.#timer = setTimeout(() => void round().finally(() => this.#watch()), checkMs).unref();
+    const all = (this.#o.isCutOff() ? [...this.#bindings.values()] : []).flatMap((binding) =>
+      checkedOf(this.#rowOf(binding), (workload) => this.#o.directory.instancesOf(workload, binding.tenant)),
+    );
+    const before = this.#failing;
+    this.#failing = new Set(this.#checks.failing(all).map(({ id }) => id));
+    if (!isDeepStrictEqual(before, this.#failing)) this.changed();
+    if (!this.#isClosed) this.#timer = setTimeout(() => this.#watch(), lookMs).unref();
   }
 }

@@ -3,12 +3,14 @@ import type { HostPort } from "@aether/core/kernel/address";
 
 /** A release with its share, and at least one instance. */
 export interface Side {
+  readonly workload: string;
   readonly weight: number;
   readonly instances: readonly HostPort[];
 }
 
 /** One port of a lasting address. */
 export interface Forward {
+  readonly service: string;
   readonly host: string;
   /** What workloads dial. */
   readonly port: number;
@@ -29,7 +31,7 @@ export interface RelayTable {
   readonly forwards: readonly Forward[];
 }
 
-export const [tableFile, controlSocket] = ["table.json", "control.sock"];
+export const [tableFile, controlSocket, trafficSocket] = ["table.json", "control.sock", "traffic.sock"];
 
 /** As `aetherd agent --relay`, it runs the relay. */
 export const relayFlag = "--relay";

@@ -9,7 +9,7 @@ const shop = { ...routingOf([sideOf("r1", 10_000, instance("a"), instance("b")),
 it("takes an instance out after two failures and back after a success, and keeps all if none would serve", async () => {
   let [now, failing] = [0, ""];
   const checks = new InstanceChecks({
-    clock: { now: () => now, after: () => () => undefined },
+    clock: { now: () => now },
     log: { info: () => undefined, warn: () => undefined },
     checkInstance: async (host) => (failing.includes(host) ? Promise.reject(new Error("refused")) : undefined),
   });

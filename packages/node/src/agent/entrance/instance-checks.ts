@@ -1,4 +1,4 @@
-/** Without a leader nobody takes a failing instance out of a routing. So the entrance checks them itself, for either proxy. */
+/** Without a leader nobody takes a failing instance out. So an entrance checks those of its routings, and a node those of its lasting addresses. */
 import { planOf } from "@aether/core/routing/plan";
 import type { Instance, InstanceCheck, Routing, RoutingView } from "@aether/core/routing/spec";
 import { reasonOf } from "../work/record.ts";
@@ -11,42 +11,58 @@ interface Watched {
   nextAt: number;
 }
 
+export type CheckPorts = Pick<EntrancePorts, "log" | "checkInstance"> & { readonly clock: Pick<EntrancePorts["clock"], "now"> };
+
+/** Without a check, its port must take a connection. */
+export interface Checked extends Instance {
+  readonly check?: InstanceCheck | undefined;
+}
+
+const keyOf = ({ id, port }: Instance): string => `${id} ${port}`;
+
 const intervalMs = 1_000;
 const failuresMax = 2;
 const checksMax = 128;
 
 export class InstanceChecks {
-  readonly #p: Pick<EntrancePorts, "clock" | "log" | "checkInstance">;
-  /** By "instance port". */
+  readonly #p: CheckPorts;
   #watched = new Map<string, Watched>();
   #checks = 0;
 
-  constructor(p: Pick<EntrancePorts, "clock" | "log" | "checkInstance">) {
+  constructor(p: CheckPorts) {
     this.#p = p;
   }
 
-  /** The routings, less the instances that fail if they are stale. It begins the checks that are due, so call it often. */
-  filter(routings: Readonly<Record<string, RoutingView>>, isStale: boolean): Readonly<Record<string, Routing>> {
-    const [before, due] = [this.#watched, new Array<{ at: number; begin: () => Promise<void> }>()];
+  /** Those that fail. It forgets all that are not given, and begins the checks that are due, so call it often. */
+  failing(all: readonly Checked[]): readonly Checked[] {
+    const [before, due] = [this.#watched, new Array<readonly [Watched, Checked]>()];
     this.#watched = new Map();
+    const failing = all.filter((one) => {
+      const watched = before.get(keyOf(one)) ?? { failures: 0, nextAt: 0 };
+      if (!this.#watched.has(keyOf(one))) {
+        this.#watched.set(keyOf(one), watched);
+        if (watched.nextAt <= this.#p.clock.now()) due.push([watched, one]);
+      }
+      return watched.failures >= failuresMax;
+    });
+    for (const [watched, one] of due.toSorted(([a], [b]) => a.nextAt - b.nextAt).slice(0, checksMax - this.#checks))
+      void this.#check(watched, one);
+    return failing;
+  }
+
+  /** The routings, less the instances that fail if they are stale. */
+  filter(routings: Readonly<Record<string, RoutingView>>, isStale: boolean): Readonly<Record<string, Routing>> {
+    const all = Object.values(isStale ? routings : {}).flatMap(({ sides, checks }) =>
+      sides.flatMap(({ instances }) => instances.map((one) => ({ ...one, check: checks?.[one.id] }))),
+    );
+    const failing = new Set(this.failing(all).map(keyOf));
     const filtered: Record<string, Routing> = Object.create(null);
-    for (const [id, { checks = {}, ...routing }] of Object.entries(routings)) {
-      const passes = (instance: Instance): boolean => {
-        const key = `${instance.id} ${instance.port}`;
-        const watched = before.get(key) ?? { failures: 0, nextAt: 0 };
-        const check = checks[instance.id] ?? { port: instance.port, timeoutMs: proxyTimesMs.connect };
-        if (!this.#watched.has(key) && watched.nextAt <= this.#p.clock.now())
-          due.push({ at: watched.nextAt, begin: () => this.#check(watched, instance, check) });
-        this.#watched.set(key, watched);
-        return watched.failures < failuresMax;
-      };
-      filtered[id] = isStale ? withOnly(routing, passes) : routing;
-    }
-    for (const { begin } of due.toSorted((a, b) => a.at - b.at).slice(0, checksMax - this.#checks)) void begin();
+    for (const [id, { checks: _checks, ...routing }] of Object.entries(routings))
+      filtered[id] = failing.size === 0 ? routing : withOnly(routing, (one) => !failing.has(keyOf(one)));
     return filtered;
   }
 
-  async #check(watched: Watched, { id, host }: Instance, check: InstanceCheck): Promise<void> {
+  async #check(watched: Watched, { id, host, port, check = { port, timeoutMs: proxyTimesMs.connect } }: Checked): Promise<void> {
     const { clock, log, checkInstance } = this.#p;
     watched.nextAt = Infinity;
     this.#checks++;

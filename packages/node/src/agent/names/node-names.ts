@@ -2,11 +2,13 @@
 import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import type { SideReading } from "@aether/core/routing/traffic";
 import { serviceOfWorkload } from "@aether/core/service/naming";
 import { addressVariables, serviceVariables } from "@aether/core/service/variables";
 import type { ServiceAddresses } from "../addresses/service-addresses.ts";
+import type { CheckPorts } from "../entrance/instance-checks.ts";
 import { addressesFile } from "../folder.ts";
-import type { AgentClock } from "../ports.ts";
+import type { AgentClock, Orders } from "../ports.ts";
 import type { Launcher } from "../runtime/launcher.ts";
 import type { Task } from "../runtime/runtime.ts";
 import type { Supervisor } from "../work/supervisor.ts";
@@ -15,13 +17,13 @@ import { EndpointsFile } from "./endpoints-file.ts";
 import { etcHosts, lackOfHostsMount, writeHostsFile } from "./hosts-file.ts";
 import { NodeResolver, stampOf, type NodeResolverOptions } from "./node-resolver.ts";
 
-interface NodeNamesOptions extends Omit<NodeResolverOptions, "zone"> {
+interface NodeNamesOptions extends Omit<NodeResolverOptions, "zone">, Pick<CheckPorts, "checkInstance"> {
   readonly clock: AgentClock;
   readonly launcher: Pick<Launcher, "locate">;
   readonly supervisor: () => Pick<Supervisor, "recordOf" | "tasks">;
 }
 
-/** Services that use each other must start in the end. A cluster below level 6 never sends an address, and has no references. */
+/** Services that use each other must start in the end. A service without ports never gets an address. */
 const waitMsMax = { instance: 30_000, address: 2_000 };
 /** A lease is renewed when about 10 s are left. */
 const leaseLeftMsMin = 6_000;
@@ -36,7 +38,9 @@ export class NodeNames {
   #canMountHosts: Promise<boolean> | undefined;
   #hostsStamp = "";
   /** Of the agent's lease. It shows whether a leader hears the node. */
-  leaseUntil = 0;
+  #leaseUntil = 0;
+  /** A cluster below level 6 sends none. The name `db` would lead nowhere, and hide a host of that name. */
+  #hasAddresses = false;
 
   constructor(o: NodeNamesOptions) {
     this.directory = new Directory((id) => o.supervisor().recordOf(id)?.report);
@@ -50,6 +54,10 @@ export class NodeNames {
     await this.#file.load();
     if (existsSync(join(this.#o.folder.path, addressesFile))) await this.#openAddresses();
     await this.#resume();
+  }
+
+  obey({ view, leaseUntil }: Pick<Orders, "view" | "leaseUntil">): void {
+    [this.#leaseUntil, this.#hasAddresses] = [leaseUntil, (view.level ?? 0) >= 6];
   }
 
   take(changes: Changes): void {
@@ -81,7 +89,8 @@ export class NodeNames {
       (service) =>
         ![workload, serviceOfWorkload(workload)].includes(service) && directory.instancesOf(service, tenant).length === 0,
     );
-    const awaited = absent ?? template.uses?.find((service) => directory.addressOf(service, tenant) === undefined);
+    const awaited =
+      absent ?? template.uses?.find((service) => this.#hasAddresses && directory.addressOf(service, tenant) === undefined);
     if (awaited === undefined) return undefined;
     const since = this.#waitingSince.get(id) ?? this.#o.clock.now();
     this.#waitingSince.set(id, since);
@@ -95,7 +104,7 @@ export class NodeNames {
     this.release(task.id);
     const [resolver, { uses = [] }] = [await this.#resolver.attach(task), task.template];
     if (uses.length === 0) return { ...task, ...(resolver && { resolver }) };
-    const { serviceAddresses = {}, hosts = {} } = await (await this.#openAddresses()).attach(task);
+    const { serviceAddresses = {}, hosts = {} } = this.#hasAddresses ? await (await this.#openAddresses()).attach(task) : {};
     const variables = uses.flatMap((service) =>
       Object.entries({
         ...serviceVariables(service, this.directory.instancesOf(service, task.tenant), randomInt(2 ** 30)),
@@ -124,6 +133,11 @@ export class NodeNames {
     await drain(task, { rows, directory: this.directory, cgroups: this.#o.launcher.locate(task).cgroups, isOver });
   }
 
+  /** What this node's tasks have got from a service's releases. */
+  async traffic(question: unknown): Promise<readonly SideReading[]> {
+    return (await this.#addresses)?.traffic((question as { readonly relayed: string }).relayed) ?? [];
+  }
+
   release(id: string): void {
     this.#waitingSince.delete(id);
   }
@@ -135,7 +149,7 @@ export class NodeNames {
         ...this.#o,
         directory: this.directory,
         tasks: () => this.#o.supervisor().tasks,
-        isCutOff: () => this.leaseUntil - this.#o.clock.now() < leaseLeftMsMin,
+        isCutOff: () => this.#leaseUntil - this.#o.clock.now() < leaseLeftMsMin,
       });
       await addresses.open();
       this.directory.onChange = () => addresses.changed();

@@ -6,7 +6,7 @@ import { connect, isIPv6 } from "node:net";
 import { finished } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { InstanceCheck } from "@aether/core/routing/spec";
-import { isVisitorLike, portOfCheck, type Check, type CheckKind } from "@aether/core/workload-spec/checks";
+import { portOfCheck, visitorHeaders, type Check, type CheckKind } from "@aether/core/workload-spec/checks";
 import { fillText } from "../runtime/references.ts";
 import type { Execution, Task } from "../runtime/runtime.ts";
 import { excerptOf } from "./check-output.ts";
@@ -89,11 +89,7 @@ async function ask(host: string, check: Omit<InstanceCheck, "timeoutMs">, signal
 }
 
 async function headersOf(task: Task, check: Check, secrets: Secrets | undefined): Promise<Record<string, string>> {
-  const route = isVisitorLike(task.template, check) ? task.template.checkRoute : undefined;
-  const headers: Record<string, string> = {
-    ...(route && { Host: route.host }),
-    ...(route?.isTls === true && { "X-Forwarded-Proto": "https" }),
-  };
+  const headers = { ...visitorHeaders(task.template, check) };
   // Of two names that differ only in case, Node sends the later.
   for (const [name, text] of Object.entries(check.headers ?? {}))
     headers[name] =

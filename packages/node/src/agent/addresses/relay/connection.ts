@@ -4,6 +4,7 @@ import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { HostPort } from "@aether/core/kernel/address";
 import type { Side } from "../table.ts";
+import type { Outcome } from "./counters.ts";
 import { HttpExchanges } from "./http-exchanges.ts";
 import type { Targets } from "./targets.ts";
 
@@ -11,24 +12,31 @@ import type { Targets } from "./targets.ts";
 const timesMs = { connect: 2_000, search: 5_000, pause: 100 };
 export const socketOptions = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 };
 
+export type Count = (workload: string, outcome: Outcome) => void;
+
 export class Connection {
   readonly #client: Socket;
   readonly #targets: Targets;
   readonly #exchanges: HttpExchanges | undefined;
+  readonly #count: Count;
+  /** Of the upstream. */
+  #workload: string | undefined;
   /** `sides`: as they were when the instance was chosen. */
   #upstream: { readonly socket: Socket; readonly instance: HostPort; readonly sides: readonly Side[] } | undefined;
   /** What the client has sent while an instance is dialled. */
   #held: Buffer[] | undefined;
 
   /** It dials at once, because in some protocols the server speaks first. */
-  constructor(client: Socket, targets: Targets, isHttp: boolean) {
+  constructor(client: Socket, targets: Targets, isHttp: boolean, count: Count) {
     this.#client = client;
     this.#targets = targets;
-    this.#exchanges = isHttp ? new HttpExchanges() : undefined;
+    this.#count = count;
+    this.#exchanges = isHttp ? new HttpExchanges((status, ms) => this.#note({ status, ms })) : undefined;
     if (isHttp) targets.followers.add(this.#leaveIfUnlisted);
     client.on("error", () => this.#upstream?.socket.destroy());
     client.on("close", () => {
       targets.followers.delete(this.#leaveIfUnlisted);
+      this.#noteUnanswered("abandoned");
       this.#upstream?.socket.destroySoon();
     });
     client.on("data", (bytes: Buffer) => this.#fromClient(bytes));
@@ -65,8 +73,16 @@ export class Connection {
 
   #leave(): void {
     this.#upstream?.socket.destroy();
-    this.#upstream = undefined;
+    [this.#upstream, this.#workload] = [undefined, undefined];
     this.#client.resume();
+  }
+
+  #note(outcome: Outcome): void {
+    if (this.#workload !== undefined) this.#count(this.#workload, outcome);
+  }
+
+  #noteUnanswered(outcome: Outcome): void {
+    for (let left = this.#exchanges?.giveUp() ?? 0; left > 0; left--) this.#note(outcome);
   }
 
   async #dial(held: Buffer[], first?: HostPort): Promise<void> {
@@ -93,6 +109,9 @@ export class Connection {
     if (client.destroyed) return void socket.destroy();
     for (const bytes of this.#held ?? []) socket.write(bytes);
     [this.#upstream, this.#held] = [{ socket, instance, sides }, undefined];
+    this.#workload = sides.find(({ instances }) => instances.includes(instance))?.workload;
+    const noteEnd = (): void => this.#noteUnanswered(client.readableEnded || client.destroyed ? "abandoned" : "dropped");
+    socket.on("end", noteEnd).on("error", noteEnd);
     socket.on("data", (bytes: Buffer) => {
       this.#exchanges?.received(bytes);
       if (!client.write(bytes)) socket.pause();

@@ -1,6 +1,6 @@
 /**
- * Follows the HTTP/1.1 messages of one connection (RFC 9112, 6.3), to know when no request is under way. It changes no byte.
- * At anything that it does not understand it gives up, and the connection then stays with its instance.
+ * Follows the HTTP/1.1 messages of one connection (RFC 9112, 6.3), to know when no request is under way, and how each was answered.
+ * It changes no byte. At anything that it does not understand it gives up, and the connection then stays with its instance.
  */
 
 const lineBytesMax = 64 * 1024;
@@ -17,31 +17,50 @@ export class HttpExchanges {
     (head) => this.#answer(head),
     () => void (this.#isInterim || this.#methods.shift()),
   );
+  /** When each request was sent whose answer has not begun. */
+  readonly #sentAt: number[] = [];
+  readonly #onAnswer: (status: number, ms: number) => void;
   #isInterim = false;
-  #isLost = false;
+  /** Apart, because a connection's last request still gets its answer. By default nginx sends only such requests. */
+  readonly #isLost = { requests: false, answers: false };
+
+  constructor(onAnswer: (status: number, ms: number) => void = () => undefined) {
+    this.#onAnswer = onAnswer;
+  }
 
   get isIdle(): boolean {
-    return !this.#isLost && this.#methods.length === 0 && this.#requests.isBetween && this.#answers.isBetween;
+    const { requests, answers } = this.#isLost;
+    return !requests && !answers && this.#methods.length === 0 && this.#requests.isBetween && this.#answers.isBetween;
   }
 
   sent(bytes: Buffer): void {
-    this.#isLost ||= !this.#requests.take(bytes);
+    this.#isLost.requests ||= !this.#requests.take(bytes);
   }
 
   received(bytes: Buffer): void {
-    this.#isLost ||= this.#methods.length === 0 || !this.#answers.take(bytes);
+    this.#isLost.answers ||= this.#methods.length === 0 || !this.#answers.take(bytes);
+  }
+
+  /** At the connection's end. Returns how many requests have got no answer since the last call. */
+  giveUp(): number {
+    return this.#sentAt.splice(0).length;
   }
 
   #request(head: string): Body {
-    const method = /^([A-Z-]+) \S+ HTTP\/1\.1\r\n/.exec(head)?.[1];
-    if (method === undefined || method === "CONNECT" || this.#methods.push(method) > pipelineMax) return null;
-    return bodyOf(head, 0);
+    const [, method, minor] = /^([A-Z-]+) \S+ HTTP\/1\.([01])\r\n/.exec(head) ?? [];
+    if (method === undefined || method === "CONNECT") return null;
+    this.#sentAt.push(performance.now());
+    return this.#methods.push(method) > pipelineMax || minor === "0" ? null : bodyOf(head, 0);
   }
 
   #answer(head: string): Body {
-    const status = Number(/^HTTP\/1\.1 (\d{3})/.exec(head)?.[1] ?? 101);
-    if (status === 101 || this.#methods.length === 0) return null;
-    this.#isInterim = status < 200;
+    const [, minor, digits] = /^HTTP\/1\.([01]) (\d{3})/.exec(head) ?? [];
+    if (digits === undefined || this.#methods.length === 0) return null;
+    const status = Number(digits);
+    this.#isInterim = status < 200 && status !== 101;
+    const sentAt = this.#isInterim ? undefined : this.#sentAt.shift();
+    if (sentAt !== undefined) this.#onAnswer(status, performance.now() - sentAt);
+    if (status === 101 || minor === "0") return null;
     const isEmpty = this.#isInterim || status === 204 || status === 304 || this.#methods[0] === "HEAD";
     return isEmpty && !closes.test(head) ? 0 : bodyOf(head, null);
   }

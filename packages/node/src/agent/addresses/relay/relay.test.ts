@@ -28,6 +28,7 @@ const named = (name: string, before: () => unknown = () => undefined) =>
     ),
   );
 const side = (weight: number, ...all: readonly HostPort[]): Side => ({
+  workload: `api-${weight}`,
   weight,
   instances: all.map(({ port }) => ({ host, port })),
 });
@@ -35,7 +36,7 @@ const side = (weight: number, ...all: readonly HostPort[]): Side => ({
 async function openRelay(protocol: Forward["protocol"], ...first: readonly Side[]) {
   const [relay, port, agent] = [new Relay(), await freePort(), new Agent({ keepAlive: true, maxSockets: 1 })];
   const set = (...sides: readonly Side[]) =>
-    relay.apply([{ host, port, relayPort: port, protocol, isDirect: false, subnets: [], sides }]);
+    relay.apply([{ service: "api", host, port, relayPort: port, protocol, isDirect: false, subnets: [], sides }]);
   onTestFinished(() => relay.apply([]).then(() => agent.destroy()));
   expect(await set(...first)).toEqual([]);
   const sockets = new Set<unknown>();
@@ -44,7 +45,7 @@ async function openRelay(protocol: Forward["protocol"], ...first: readonly Side[
     sockets.add(answer.socket);
     return text(answer);
   };
-  return { port, set, post, sockets };
+  return { port, set, post, sockets, counters: relay.counters };
 }
 
 describe("a kept-alive connection", () => {
@@ -79,6 +80,30 @@ describe.each(["tcp", "http"] as const)("a connection to a port of %s that speak
     const bytes = Buffer.alloc(8 * 2 ** 20, "bytes\r\n");
     expect((await buffer(client.end(bytes))).equals(Buffer.concat([Buffer.from("hello"), bytes]))).toBe(true);
   });
+});
+
+it("counts a release's answers, also of HTTP/1.0, and the requests that it or their client gives up", async () => {
+  const arrived = Promise.withResolvers<void>();
+  const instance = createHttpServer(({ url = "", socket }, answer) =>
+    url === "/drop" ? socket.destroy() : url === "/hang" ? arrived.resolve() : answer.writeHead(Number(url.slice(1))).end(),
+  );
+  const { port, set, counters } = await openRelay("http", side(1, await listening(instance)));
+  const send = (...requests: readonly string[]): Socket => {
+    const client = connect({ host, port }).on("error", () => undefined);
+    client.write(requests.map((line) => `GET ${line}\r\nHost: a\r\n\r\n`).join(""));
+    return client.resume();
+  };
+  await once(send("/500 HTTP/1.0"), "close");
+  await once(send("/200 HTTP/1.1", "/404 HTTP/1.1", "/503 HTTP/1.1\r\nConnection: close"), "close");
+  await new Promise((closed) => send("/drop HTTP/1.1").on("close", closed));
+  const hanging = send("/hang HTTP/1.1");
+  await arrived.promise;
+  hanging.destroy();
+  await set();
+  await expect
+    .poll(() => counters.readings())
+    .toMatchObject([{ routing: "api", side: "api-1", requests: 5, errors: 3, unanswered: 2 }]);
+  expect(counters.readings()[0]?.latency.reduce((sum, count) => sum + count)).toBe(4);
 });
 
 it("a connection waits for an instance that is about to be listed", async () => {

@@ -5,8 +5,9 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { BlockList, createServer, isIPv6 } from "node:net";
 import { isLoopback } from "@aether/core/kernel/address";
 import { listenFault } from "../../entrance/free-port.ts";
-import { controlSocket, tableFile, type Forward, type RelayTable } from "../table.ts";
-import { Connection, socketOptions } from "./connection.ts";
+import { controlSocket, tableFile, trafficSocket, type Forward, type RelayTable } from "../table.ts";
+import { Connection, socketOptions, type Count } from "./connection.ts";
+import { Counters } from "./counters.ts";
 import { relayDatagrams } from "./datagrams.ts";
 import { Targets } from "./targets.ts";
 
@@ -24,7 +25,11 @@ export async function serveRelay(): Promise<void> {
   const { dataDir, forwards } = read();
   let applied = relay.apply(forwards);
   const applyAgain = () => (applied = applied.then(() => relay.apply(read().forwards)));
-  rmSync(controlSocket, { force: true });
+  for (const path of [controlSocket, trafficSocket]) rmSync(path, { force: true });
+  createServer((socket) => {
+    socket.on("error", () => undefined).resume();
+    socket.end(JSON.stringify(relay.counters.readings()));
+  }).listen(trafficSocket);
   createServer({ allowHalfOpen: true }, (socket) => {
     socket.on("error", () => undefined).resume();
     void applyAgain().then((faults) => socket.end(JSON.stringify(faults)));
@@ -45,10 +50,12 @@ interface Listener {
 const keyOf = ({ host, relayPort, protocol }: Forward): string => `${host} ${relayPort} ${protocol === "udp"}`;
 
 export class Relay {
+  readonly counters = new Counters();
   readonly #listeners = new Map<string, Listener>();
 
   /** Resolves with the ports that it cannot have. Open connections stay. One call at a time. */
   async apply(forwards: readonly Forward[]): Promise<readonly string[]> {
+    this.counters.follow(new Set(forwards.map(({ service }) => service)));
     const wanted = new Map(forwards.map((forward) => [keyOf(forward), forward]));
     for (const [key, listener] of this.#listeners) {
       if (wanted.has(key)) continue;
@@ -62,7 +69,7 @@ export class Relay {
       const listener = Object.assign(this.#listeners.get(key) ?? { ...news, targets: new Targets() }, news) as Listener;
       listener.targets.set(forward.sides);
       try {
-        listener.close ??= await listen(listener);
+        listener.close ??= await listen(listener, this.counters);
         this.#listeners.set(key, listener);
       } catch (error) {
         faults.push(listenFault(forward.host, forward.relayPort, error as Error));
@@ -73,7 +80,7 @@ export class Relay {
 }
 
 /** Resolves with the function that closes it. */
-async function listen(listener: Listener): Promise<() => void> {
+async function listen(listener: Listener, counters: Counters): Promise<() => void> {
   const { host, relayPort: port, protocol } = listener.forward;
   const admits = (source = ""): boolean => source === host || isLoopback(source) || listener.sources.check(source);
   if (protocol === "udp") {
@@ -85,8 +92,9 @@ async function listen(listener: Listener): Promise<() => void> {
     });
     return () => socket.close();
   }
+  const count: Count = (workload, outcome) => counters.count(listener.forward.service, workload, outcome);
   const server = createServer(socketOptions, (client) => {
-    if (admits(client.remoteAddress)) void new Connection(client, listener.targets, listener.forward.protocol === "http");
+    if (admits(client.remoteAddress)) void new Connection(client, listener.targets, listener.forward.protocol === "http", count);
     else client.destroy();
   });
   server.maxConnections = connectionsMax;

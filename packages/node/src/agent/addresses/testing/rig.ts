@@ -7,6 +7,7 @@ import type { Template } from "@aether/core/workload-spec/spec";
 import { specOf } from "@aether/core/workload-spec/testing/specs";
 import { AgentFolder } from "../../folder.ts";
 import { Directory } from "../../names/directory.ts";
+import { checkInstance } from "../../resources/health-check.ts";
 import type { Task } from "../../runtime/runtime.ts";
 import { ServiceAddresses } from "../service-addresses.ts";
 
@@ -29,6 +30,8 @@ export class Rig {
     this.addresses = new ServiceAddresses({
       folder,
       key: dataDir,
+      clock: performance,
+      checkInstance,
       log: { info: () => undefined, warn: (event, fields) => this.warnings.push(`${event}: ${JSON.stringify(fields)}`) },
       directory: this.directory,
       tasks: () => this.tasks,
