@@ -49,8 +49,9 @@ describe.skipIf(!hasDiskTools || !has("qemu-img"))("a cloud-init image", () => {
     box.put("opt/aether", Object.fromEntries(agentProgram.map((name) => [name, name])));
     return box;
   };
+  const network = { ...planFor(Buffer.alloc(0)).network, bondMode: "active-backup" as const };
   const install = (box: FileBox, artifact: Buffer, serial = "A", planned = artifact): Promise<void> =>
-    box.install(artifact, planFor(planned, serial, {}, "cloud-init"));
+    box.install(artifact, planFor(planned, serial, { network }, "cloud-init"));
 
   it.each(["raw", "qcow2"])("is written whole from %s, and boots only once its seed is there", async (format) => {
     const box = machine();
@@ -68,6 +69,7 @@ describe.skipIf(!hasDiskTools || !has("qemu-img"))("a cloud-init image", () => {
     expect((await box.variables.inOrder())[0]).toMatchObject({ description: "Aether", partition: esp.uuid.toLowerCase() });
     expect(box.tool(["blkid", "-p", "-O", `${seed.start * 512}`, "dev/vda"])).toContain('LABEL="CIDATA"');
     expect(box.fatFile("vda", seed, "user-data")).toContain(`by-partuuid/${seed.uuid.toLowerCase()}`);
+    expect(box.fatFile("vda", seed, "network-config")?.match(/"(?:bonds|set-name)"/g)).toEqual(['"bonds"']);
     expect(box.fatFile("vda", seed, "opt/aether/bin/node")).toBe("bin/node");
     await expect(install(box, image, "B")).rejects.toThrow("/dev/vda holds another cloud-init system");
   });
