@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { syncPath } from "../runtime/disks/epoch-mark.ts";
 import { replicaFolder } from "../runtime/disks/folder.ts";
-import { property, whenIdle, zfs, type ZfsDriver } from "../runtime/disks/zfs.ts";
+import { hidePartitions, property, whenIdle, zfs, type ZfsDriver } from "../runtime/disks/zfs.ts";
 import { removeTree } from "../runtime/remove-tree.ts";
 import { lastWords, toolEnvironment } from "../runtime/tool.ts";
 import { timeText, type Mirror, type Source } from "./mirror.ts";
@@ -14,6 +14,11 @@ import type { Records } from "./records.ts";
 
 /** No operator's snapshot has an underscore. */
 const prefix = "aether_copy_";
+
+/** A stream's first record says what it holds: `drr_begin.drr_type` of zfs_ioctl.h, in the sender's byte order. 3 is DMU_OST_ZVOL. */
+const typeAt = 32;
+const holdsZvol = (head: Buffer): boolean =>
+  head.length >= typeAt + 4 && [head.readUInt32LE(typeAt), head.readUInt32BE(typeAt)].includes(3);
 
 export class ZfsMirror implements Mirror {
   readonly place: string;
@@ -38,6 +43,7 @@ export class ZfsMirror implements Mirror {
     await zfs("snapshot", `${dataset}@${name}`);
     if (await this.#exists("restored")) throw new Error("the volume is being restored");
     await records.write("draft", base === undefined ? "full" : "incremental");
+    // No -I and no -R: they take the kernel's dmu_send_obj, which damages encrypted snapshots before 2.2.8 and 2.3.3 (OpenZFS issue 12014).
     await withZfs(
       ["send", ...(base === undefined ? [] : ["-i", `${dataset}@${base}`]), `${dataset}@${name}`],
       signal,
@@ -57,13 +63,16 @@ export class ZfsMirror implements Mirror {
     await this.#adoptIncoming();
     await records.write("have", (await this.#driver.snapshotsOf(replica)).at(-1)?.guid);
     const isFull = (await records.read("draft")).content.toString() === "full";
+    let [head, next] = [Buffer.alloc(0), await records.read("chunk", "done")];
+    for (; next.type === "chunk" && head.length < typeAt + 4; next = await records.read("chunk", "done"))
+      head = Buffer.concat([head, next.content]);
     async function* chunks(): AsyncIterable<Buffer> {
-      for (let next = await records.read("chunk", "done"); next.type === "chunk"; next = await records.read("chunk", "done"))
-        yield next.content;
+      yield head;
+      for (; next.type === "chunk"; next = await records.read("chunk", "done")) yield next.content;
     }
-    await withZfs(["receive", "-u", "-F", isFull ? this.#named("incoming") : replica], signal, ({ stdin }) =>
-      pipeline(chunks(), stdin),
-    );
+    // A plain stream carries no properties.
+    const target = isFull ? [...(holdsZvol(head) ? hidePartitions : []), this.#named("incoming")] : [replica];
+    await withZfs(["receive", "-u", "-F", ...target], signal, ({ stdin }) => pipeline(chunks(), stdin));
     await this.#adoptIncoming();
     await this.#keepOnly(replica, (await this.#driver.snapshotsOf(replica)).at(-1)?.name);
     await records.write("done");
@@ -88,7 +97,9 @@ export class ZfsMirror implements Mirror {
   async setAside(): Promise<void> {
     if (await this.hasData()) {
       const isCopy = existsSync(replicaFolder(this.place)) && !(await this.#exists("replica"));
-      await whenIdle("rename", this.#named(), this.#named(isCopy ? "replica" : `aside-${timeText()}`));
+      const aside = this.#named(isCopy ? "replica" : `aside-${timeText()}`);
+      await whenIdle("rename", this.#named(), aside);
+      await this.#driver.awaitRenamed(aside);
     }
     await removeTree(replicaFolder(this.place));
   }

@@ -1,8 +1,8 @@
 /** Volumes as children of the dataset that AETHER_ZFS names: file systems with a quota, or sparse zvols for machines. */
-import { existsSync } from "node:fs";
+import { realpath } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Disk, DiskDriver } from "../runtime.ts";
-import { obstacleOf, runTool, tolerate } from "../tool.ts";
+import { obstacleOf, runTool, tolerate, ToolError } from "../tool.ts";
 import {
   checkedName,
   hasSnapshot,
@@ -18,6 +18,9 @@ import { checkType, copyDevice, wholeMiB } from "./shape.ts";
 
 export const zfs = (...words: readonly string[]) => runTool("zfs", words);
 export const property = (name: string, dataset: string) => zfs("get", "-H", "-p", "-o", "value", name, dataset);
+
+/** The node must not see a guest's partitions: its LVM would activate the guest's volume groups, and hold the zvol for good. */
+export const hidePartitions = ["-o", "volmode=dev"] as const;
 
 export class ZfsDriver implements DiskDriver {
   readonly #parent: string;
@@ -71,7 +74,8 @@ export class ZfsDriver implements DiskDriver {
   async openSnapshot(id: string, name: string): Promise<OpenSnapshot> {
     if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
     const clone = this.datasetOf(id, `read-${name}`);
-    if (!(await this.#exists(clone))) await zfs("clone", "-o", "readonly=on", `${this.datasetOf(id)}@${name}`, clone);
+    const options = ["-o", "readonly=on", ...((await typeOf(this.datasetOf(id))) === "device" ? hidePartitions : [])];
+    if (!(await this.#exists(clone))) await zfs("clone", ...options, `${this.datasetOf(id)}@${name}`, clone);
     return { ...(await this.#open(clone)), close: () => this.destroy(clone) };
   }
 
@@ -113,6 +117,11 @@ export class ZfsDriver implements DiskDriver {
     if (await this.#exists(dataset)) await whenIdle("destroy", "-r", dataset);
   }
 
+  /** The kernel renames a zvol's device in the background. Until then the old name would still lead to it, and pass every check. */
+  async awaitRenamed(dataset: string): Promise<void> {
+    if ((await typeOf(dataset)) === "device") await awaitLink(this.#devices, dataset);
+  }
+
   /** Fails while the pool is not imported, so that its volumes do not count as deleted. */
   async datasets(): Promise<readonly string[]> {
     if (this.#parent === "") throw new Error("AETHER_ZFS names no dataset");
@@ -150,7 +159,7 @@ export class ZfsDriver implements DiskDriver {
   }
 
   async #open(dataset: string): Promise<Disk> {
-    if ((await typeOf(dataset)) === "device") return { type: "device", path: await appeared(`${this.#devices}/${dataset}`) };
+    if ((await typeOf(dataset)) === "device") return { type: "device", path: await awaitLink(this.#devices, dataset) };
     if ((await property("mounted", dataset)) !== "yes") await zfs("mount", dataset);
     return { type: "folder", path: await mountPoint(dataset) };
   }
@@ -159,7 +168,11 @@ export class ZfsDriver implements DiskDriver {
 }
 
 const create = (dataset: string, bytes: number, type: Disk["type"]) =>
-  zfs("create", ...(type === "device" ? ["-s", "-V", String(wholeMiB(bytes))] : ["-o", `refquota=${wholeMiB(bytes)}`]), dataset);
+  zfs(
+    "create",
+    ...(type === "device" ? ["-s", ...hidePartitions, "-V", String(wholeMiB(bytes))] : ["-o", `refquota=${wholeMiB(bytes)}`]),
+    dataset,
+  );
 
 const typeOf = async (dataset: string): Promise<Disk["type"]> =>
   (await property("type", dataset)) === "volume" ? "device" : "folder";
@@ -191,7 +204,11 @@ export async function whenIdle(...words: readonly string[]): Promise<void> {
     if ((await zfs(...words).catch(tolerate(/is busy/))) !== null) return;
     await sleep(500);
   }
-  await zfs(...words);
+  await zfs(...words).catch((error: unknown) => {
+    tolerate(/is busy/)(error);
+    const hint = "if it is a machine's disk, see with `lsblk /dev/zd*` whether the node's LVM or RAID holds it";
+    throw new ToolError(`${(error as ToolError).message}; ${hint}`, (error as ToolError).exitCode);
+  });
 }
 
 async function mountPoint(dataset: string): Promise<string> {
@@ -200,11 +217,24 @@ async function mountPoint(dataset: string): Promise<string> {
   throw new Error(`${dataset} has no mount point; run \`zfs set mountpoint=/srv/aether ${dataset}\``);
 }
 
-/** udev makes the link after `zfs create` has returned. */
-async function appeared(path: string): Promise<string> {
+/** udev makes the link after `zfs create` has returned. After a rename the link leads to the former holder of the name for a while. */
+async function awaitLink(devices: string, dataset: string): Promise<string> {
+  const path = `${devices}/${dataset}`;
   for (let tries = 0; tries < 300; tries += 1) {
-    if (existsSync(path)) return path;
+    const device = await realpath(path).catch(() => null);
+    if (device !== null && (await isDeviceOf(dataset, device))) return path;
     await sleep(100);
   }
-  throw new Error(`${path} did not appear within 30 s; check that udev runs and has the rules of ZFS`);
+  throw new Error(`${path} did not lead to its zvol within 30 s; check that udev runs and has the rules of ZFS`);
+}
+
+/** Asks the kernel, with the helper of udev's rule. Where a distribution keeps that elsewhere, the link has to be trusted. */
+async function isDeviceOf(dataset: string, device: string): Promise<boolean> {
+  for (const program of ["zvol_id", "/usr/lib/udev/zvol_id", "/lib/udev/zvol_id"]) {
+    const name = await runTool(program, [device])
+      .catch(tolerate(/is not installed/))
+      .catch(() => "");
+    if (name !== null) return name === dataset;
+  }
+  return true;
 }
