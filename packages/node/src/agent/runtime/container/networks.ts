@@ -1,4 +1,5 @@
 /** podman's networks: an isolated one with NAT for each tenant, and one on the bridge of each VLAN. They are never removed. */
+import { isIPv6 } from "node:net";
 import type { Task } from "../runtime.ts";
 import { tolerate } from "../tool.ts";
 import { tenantBridge } from "../vlan.ts";
@@ -22,12 +23,24 @@ export async function subnetsOf(tenant: string | null): Promise<readonly string[
 
 export class Networks {
   readonly #made = new Set<string>();
+  #hasPasta: boolean | undefined;
 
   /** Makes what is missing, and resolves with the options of `podman run`. `mac` is for the VLAN. */
-  async options({ tenant, vlan }: Pick<Task, "tenant" | "vlan">, mac?: string): Promise<readonly string[]> {
+  async options(
+    task: Pick<Task, "tenant" | "vlan"> & Partial<Pick<Task, "host" | "ports">>,
+    mac?: string,
+  ): Promise<readonly string[]> {
+    const { tenant, vlan, host = "", ports = {} } = task;
     const bridge = await tenantBridge(vlan);
     // Without root each container has a network stack of its own in user space.
-    if (process.getuid?.() !== 0) return [];
+    if (process.getuid?.() !== 0) {
+      this.#hasPasta ??= await usesPasta();
+      return this.#hasPasta ? [pastaOption(host)] : [];
+    }
+    // netavark makes no rule between two families. A dual-stack network would turn on IPv6 forwarding, at which Linux ignores the
+    // router advertisements that may give the node its route.
+    if (isIPv6(host) && Object.keys(ports).length > 0)
+      throw new Error(`a root agent publishes no ports of containers at ${host}: choose a node with an IPv4 address`);
     const nat = await this.#make(natName(tenant), ...natOptions);
     if (bridge === null) return [`--network=${nat}`];
     const tagged = await this.#make(`aether-vlan${vlan}`, "--driver=macvlan", `--opt=parent=${bridge}`, "--ipam-driver=none");
@@ -42,6 +55,7 @@ export class Networks {
   /** After a failed start: somebody may have pruned them. */
   forget(): void {
     this.#made.clear();
+    this.#hasPasta = undefined;
     knownSubnets.clear();
   }
 
@@ -51,3 +65,16 @@ export class Networks {
     return name;
   }
 }
+
+/** It is the default since podman 5.0, whose `info` does not yet say so. */
+async function usesPasta(): Promise<boolean> {
+  const { host, version } = JSON.parse(await podman("info", "--format=json")) as {
+    readonly host: { readonly rootlessNetworkCmd?: string };
+    readonly version: { readonly Version: string };
+  };
+  return host.rootlessNetworkCmd === undefined ? Number.parseInt(version.Version) >= 5 : host.rootlessNetworkCmd === "pasta";
+}
+
+/** Left to itself pasta gives the container the node's own address, so nothing of the node can be reached there. These are slirp4netns's. */
+const pastaOption = (host: string): string =>
+  `--network=pasta:-a,10.0.2.100,-n,24,-g,10.0.2.2${isIPv6(host) ? ",-a,fd00::100" : ""}`;
