@@ -158,6 +158,7 @@ describe("a workload file", () => {
     ['replicas = 2\ntype = "daemon"', "leave replicas out"],
     ['image = "a"\nkind = "process"', "has no image"],
     ['balloon = true\nkind = "process"', "settings of a machine"],
+    ['cpu = 33\nengine = "firecracker"\nkernel = "./k"\ninitrd = "./i"', "at most 32 processors"],
     ['image = "a.qcow2"', 'add kind = "vm"'],
     ['artifact = "./missing"', "there is no file"],
     ['files = [{ path = "a", source = "missing" }]', "cannot read missing"],

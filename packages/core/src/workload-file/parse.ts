@@ -163,6 +163,7 @@ const keysOfFields: Readonly<Record<string, Path>> = {
   onSecretChange: ["on_secret_change"],
   "stop.graceMs": ["stop", "grace"],
   "restart.delayMaxMs": ["restart", "max_delay"],
+  "resources.cpuMillis": ["cpu"],
   "vm.kernel": ["kernel"],
   "vm.kernelArgs": ["kernel_args"],
   "vm.userData": ["cloud_init", "user_data"],

@@ -120,7 +120,7 @@ function* initFaults({ kind, command, init }: Template): Faults {
   yield* zeroFaults(["init"], [...init.command, init.creates].join(""));
 }
 
-function* machineFaults({ vm, mounts, ports }: Template): Faults {
+function* machineFaults({ vm, mounts, ports, resources }: Template): Faults {
   if (vm === undefined) return;
   const direct = {
     firecracker: vm.engine === "firecracker",
@@ -135,6 +135,8 @@ function* machineFaults({ vm, mounts, ports }: Template): Faults {
     yield fault(["mounts"], "firecracker cannot share folders", 'write engine = "qemu"');
   if (direct.firecracker && ports.some(({ protocol }) => protocol === "udp"))
     yield fault(["ports"], "firecracker cannot forward UDP", 'write engine = "qemu"');
+  if (direct.firecracker && resources.cpuMillis > 32_000)
+    yield fault(["resources", "cpuMillis"], "firecracker has at most 32 processors", 'write cpu = 32, or engine = "qemu"');
 }
 
 function* portFaults({ kind, ports }: Template): Faults {

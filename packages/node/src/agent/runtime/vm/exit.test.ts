@@ -13,6 +13,14 @@ it.each([
   ["a guest that reboots", "qemu", [], reset, null],
   ["a guest that ends in silence", "qemu", [], "", null],
   ["a reboot in place of a power switch", "firecracker", [], reset, 0],
+  [
+    "a power-off without a power switch",
+    "firecracker",
+    [],
+    "[ 2.1] reboot: Power off not available: System halted instead\r\n",
+    0,
+  ],
+  ["a halt before the command has ended", "firecracker", ["job"], "[ 2.1] reboot: System halted\r\n", null],
 ] as const)("judges %s", (_, engine, command, log, code) => {
   const template = templateOf({ command, vm: { engine, machine: "q35", balloon: false } });
   expect(guestExit({ code: 0, signal: null, oom: false }, log, template).code).toBe(code);

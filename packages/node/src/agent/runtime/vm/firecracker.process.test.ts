@@ -1,5 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { quoted } from "@aether/core/text/shell-quote";
 import { MiB } from "@aether/core/workload-spec/testing/specs";
 import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
@@ -8,24 +10,13 @@ import { Launcher } from "../launcher.ts";
 import { bootId } from "../processes.ts";
 import type { Task } from "../runtime.ts";
 import { dataDirOf, noInputs } from "../testing/task.ts";
+import { seedLine } from "./console-watch.ts";
 import { Firecracker } from "./firecracker.ts";
 import { MachineRuntime } from "./machine-runtime.ts";
 import { execCases } from "./testing/exec-cases.ts";
-import {
-  boot,
-  bootTimeout,
-  canRunGuests,
-  exitOf,
-  file,
-  has,
-  linux,
-  logOf,
-  run,
-  useGuests,
-  vsockBridge,
-} from "./testing/guests.ts";
+import { boot, bootTimeout, canRunGuests, exitOf, file, linux, logOf, run, useGuests, vsockBridge } from "./testing/guests.ts";
 
-describe.skipIf(!canRunGuests || !has("socat"))("Firecracker, as its published API describes it", () => {
+describe.skipIf(!canRunGuests)("Firecracker, as its published API describes it", () => {
   const guest = useGuests();
   const vm = { ...linux, engine: "firecracker", kernel: file("vmlinux"), balloon: true } as const;
   const launcherOf = (task: Task) => new Launcher(dataDirOf(task));
@@ -52,6 +43,9 @@ describe.skipIf(!canRunGuests || !has("socat"))("Firecracker, as its published A
 
   it("forwards a port through vsock", async () => {
     expect(await (await fetch(`http://127.0.0.1:${service.ports["http"]}/`)).text()).toBe("hello\n");
+    const halfClosed = connect(service.ports["http"]!, "127.0.0.1").end("GET / HTTP/1.0\r\n\r\n");
+    expect(await text(halfClosed)).toMatch(/hello\n$/);
+    expect(logOf(service)).toContain(seedLine);
   });
 
   execCases(() => [runtime, service]);

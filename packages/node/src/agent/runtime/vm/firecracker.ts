@@ -3,28 +3,29 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
 import { request, type IncomingMessage } from "node:http";
-import { isIPv6 } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { quoted } from "@aether/core/text/shell-quote";
 import type { Launcher } from "../launcher.ts";
 import type { Task } from "../runtime.ts";
 import { obstacleOf, runTool } from "../tool.ts";
 import { Channel } from "./channel.ts";
+import { guestNeeds, seedLine, withConsoleWatch } from "./console-watch.ts";
 import { dataDisks, rootDisk } from "./disks.ts";
 import { macAddress } from "../mac-address.ts";
 import { artifactPath, cpuCount, kernelArguments, memoryMiB, portForwards } from "./hardware.ts";
 import { kvmWorks } from "./kvm.ts";
 import { MachineRuntime, type Engine, type Plan } from "./machine-runtime.ts";
+import { relayCommands } from "./port-relay.ts";
 import { qemu } from "./qemu-command.ts";
 import { seedFile } from "./seed.ts";
 
 /** The vsock ports below it stand for the guest's TCP ports. */
 const shellPort = 65_536;
 
-/** Joins the connection on its standard input with the vsock port $1. Handshake: Firecracker's docs/vsock.md. */
-const forwardScript = `exec 8<&0
-exec socat UNIX-CONNECT:vsock SYSTEM:"echo CONNECT $1; read ok && exec socat - 8",nofork`;
+/** Firecracker drops connections past 1,023 (MAX_CONNECTIONS of its vsock device). The rest is for commands, which take two each. */
+const portConnectionsMax = 1_000;
+const lingerMs = 10_000;
+const seedMs = 300_000;
 
 export const firecrackerRuntime = (dataDir: string, launcher: Launcher): MachineRuntime =>
   new MachineRuntime(launcher, new Firecracker(dataDir));
@@ -37,10 +38,7 @@ export class Firecracker implements Engine {
   }
 
   async probe(): Promise<string | null> {
-    const missing =
-      (await obstacleOf(runTool("firecracker", ["--version"]))) ??
-      (await obstacleOf(runTool("socat", ["-V"]))) ??
-      (await obstacleOf(runTool(qemu, ["--version"])));
+    const missing = (await obstacleOf(runTool("firecracker", ["--version"]))) ?? (await obstacleOf(runTool(qemu, ["--version"])));
     return missing ?? ((await kvmWorks(this.#dataDir)) ? null : "Firecracker needs KVM, which runs no guest on this node");
   }
 
@@ -53,21 +51,23 @@ export class Firecracker implements Engine {
     // Any user of the guest can reach its vsock ports, so the shell asks for a key.
     const key = randomBytes(16).toString("hex");
     await writeFile(join(runFolder, "shell-key"), key);
-    await writeFile(join(runFolder, "forward"), forwardScript);
-    const address = quoted(isIPv6(task.host) ? `pf=ip6,bind=[${task.host}]` : `bind=${task.host}`);
+    const { command, vm } = task.template;
+    // The user's arguments may have taken the console away.
+    const mustShowSeed = command.length > 0 && !/\b(?:console=|8250\.)/.test(vm?.kernelArgs ?? "");
     const listen = (port: number, target: string): string =>
       `setsid socat VSOCK-LISTEN:${port},fork,backlog=128 ${target} 2>/dev/null &`;
     return {
       before: [
         "rm -f api vsock",
-        ...forwards.map(
-          ({ from, to }) =>
-            `{ socat TCP-LISTEN:${from},${address},fork,reuseaddr,backlog=128 'EXEC:sh forward ${to},nofork'; kill $$; } &`,
-        ),
+        ...relayCommands({ host: task.host, forwards, target: { vsock: "vsock", lingerMs }, connectionsMax: portConnectionsMax }),
       ],
-      command: ["firecracker", "--api-sock", "api", "--level", "Warning"],
+      command: withConsoleWatch(["firecracker", "--api-sock", "api", "--level", "Warning"], {
+        seedMs: mustShowSeed ? seedMs : null,
+        quietMs: 2_000,
+      }),
       guest: {
         atBoot: [
+          `echo ${seedLine}`,
           `echo 'read -r key && [ "$key" = ${key} ] && exec setsid sh' >private/shell`,
           listen(shellPort, "'EXEC:sh private/shell,nofork'"),
           ...forwards.map(({ to }) => listen(to, `TCP:127.0.0.1:${to}`)),
@@ -84,9 +84,7 @@ export class Firecracker implements Engine {
     const channel = await Channel.open(join(runFolder, "vsock"), signal);
     channel.socket.write(`CONNECT ${shellPort}\n`);
     if (!(await channel.line().catch(() => "")).startsWith("OK "))
-      throw new Error(
-        "the guest does not listen on vsock: wait for the machine to boot, or install socat and cloud-init in its image",
-      );
+      throw new Error(`the guest does not listen on vsock: wait for the machine to boot; ${guestNeeds}`);
     channel.socket.write(`${await readFile(join(runFolder, "shell-key"), "utf8")}\n`);
     return channel;
   }
@@ -96,7 +94,6 @@ export class Firecracker implements Engine {
 function bootRequests(task: Task, tap: string | null): Record<string, object> {
   const { kernel, initrd, balloon } = task.template.vm ?? {};
   if (kernel === undefined) throw new Error('Firecracker needs a kernel: add kernel = "./vmlinux"');
-  const cpus = cpuCount(task);
   const drives = [rootDisk(task) ?? [], dataDisks(task), { file: seedFile }].flat().map(({ file }, at) => ({
     drive_id: `disk${at}`,
     path_on_host: file,
@@ -106,7 +103,7 @@ function bootRequests(task: Task, tap: string | null): Record<string, object> {
     cache_type: "Writeback",
   }));
   return {
-    "/machine-config": { vcpu_count: cpus === 1 ? 1 : cpus + (cpus % 2), mem_size_mib: memoryMiB(task) },
+    "/machine-config": { vcpu_count: cpuCount(task), mem_size_mib: memoryMiB(task) },
     "/boot-source": {
       kernel_image_path: artifactPath(task, kernel),
       initrd_path: initrd && artifactPath(task, initrd),

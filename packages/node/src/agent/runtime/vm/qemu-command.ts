@@ -1,4 +1,5 @@
 /** QEMU's command line. Relative paths are in the task's run folder. */
+import { hash } from "node:crypto";
 import { isIPv4 } from "node:net";
 import type { Task } from "../runtime.ts";
 import { dataDisks, rootDisk } from "./disks.ts";
@@ -89,17 +90,38 @@ function diskOptions(task: Task): string[] {
   ].flat();
 }
 
-function networkOptions(task: Task, { tap, isIsolated }: QemuHost): string[] {
+const isRestricted = ({ tap, isIsolated }: QemuHost): boolean => isIsolated || tap !== null;
+
+/**
+ * Where QEMU listens if a relay must stand at the node's ports. DHCP gives a restricted guest no gateway, so it can answer only 10.0.2.2,
+ * and libslirp shows only clients on loopback as that. The address derives from the node's, at which the ports are unique.
+ */
+export function relayedAddress(task: Task, host: QemuHost): string | null {
+  if (!isRestricted(host)) return null;
+  return `127.${[...hash("sha256", task.host, "buffer").subarray(0, 3)].map((byte) => 1 + (byte % 254)).join(".")}`;
+}
+
+function networkOptions(task: Task, host: QemuHost): string[] {
+  const { tap } = host;
   const card = (id: "user" | "tenant", backend: string): string[] => [
     "-netdev",
     `${backend},id=${id}`,
     ...virtio(task, "virtio-net", `netdev=${id},mac=${macAddress(task, id)}${isMicro(task) ? "" : ",romfile="}`),
   ];
-  const forwards = portForwards(task).map(({ protocol, from, to }) => `,hostfwd=${protocol}:${task.host}:${from}-:${to}`);
+  const forwards = portForwards(task);
   if (forwards.length > 0 && !isIPv4(task.host))
     throw new Error(`QEMU forwards no ports of ${task.host}: choose a node with an IPv4 address`);
+  // libslirp drops a restricted guest's datagrams before it looks for a forward (udp_input).
+  if (isRestricted(host) && forwards.some(({ protocol }) => protocol === "udp"))
+    throw new Error(
+      tap === null
+        ? "an isolated machine cannot answer at a UDP port: remove the port, or choose a node without AETHER_VM_NETWORK=isolated"
+        : "a machine in a VLAN cannot answer at a UDP port of the node: remove the port, and serve UDP at its address in the VLAN",
+    );
+  const address = relayedAddress(task, host) ?? task.host;
+  const rules = forwards.map(({ protocol, from, to }) => `,hostfwd=${protocol}:${address}:${from}-:${to}`);
   return [
-    ...card("user", `user,restrict=${isIsolated || tap !== null ? "on" : "off"}${forwards.join("")}`),
+    ...card("user", `user,restrict=${isRestricted(host) ? "on" : "off"}${rules.join("")}`),
     ...(tap === null ? [] : card("tenant", `tap,ifname=${escaped(tap)},script=no,downscript=no`)),
   ];
 }

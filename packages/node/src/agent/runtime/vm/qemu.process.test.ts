@@ -104,7 +104,7 @@ describe.skipIf(!canRunGuests)("QEMU", () => {
 
     it("keeps another machine from its port, which says so", async () => {
       const second = guest({ ports: task.template.ports }, { ports: task.ports });
-      await expect(boot(newAgent(second), second)).rejects.toThrow(/did not start.*host forwarding/);
+      await expect(boot(newAgent(second), second)).rejects.toThrow(/did not start.*cannot forward a port.*in use/);
     });
 
     it("stops by its signal, and leaves its volume to a job on a microvm, whose failure is told", async () => {

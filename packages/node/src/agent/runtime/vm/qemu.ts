@@ -6,11 +6,16 @@ import type { Task } from "../runtime.ts";
 import { obstacleOf, runTool } from "../tool.ts";
 import { Channel } from "./channel.ts";
 import { noteMonitor } from "./disks.ts";
+import { portForwards } from "./hardware.ts";
 import { kvmWorks } from "./kvm.ts";
 import { MachineRuntime, type Engine, type Plan } from "./machine-runtime.ts";
-import { qemu, qemuCommand, shellPorts } from "./qemu-command.ts";
+import { relayCommands } from "./port-relay.ts";
+import { qemu, qemuCommand, relayedAddress, shellPorts } from "./qemu-command.ts";
 import { askGuestAgent, askMonitor } from "./qmp.ts";
 import { virtiofsCommands } from "./virtiofs.ts";
+
+/** Of a relayed machine. Each takes memory of the engine's allowance. */
+const connectionsMax = 4_096;
 
 /** Puts a shell on the port named $0. */
 const attachScript = `cd /sys/class/virtio-ports
@@ -39,13 +44,16 @@ export class Qemu implements Engine {
     const hasKvm = await (this.#hasKvm ??= kvmWorks(this.#dataDir).finally(() => (this.#hasKvm = undefined)));
     const cpuKilohertz = 1000 * Number(/^cpu MHz\s*: (\d+)/m.exec(textIn("/proc/cpuinfo"))?.[1] ?? 2400);
     const isIsolated = process.env["AETHER_VM_NETWORK"] === "isolated";
+    const host = { hasKvm, cpuKilohertz, tap, isIsolated };
+    const [loopback, forwards] = [relayedAddress(task, host), portForwards(task)];
     return {
       before: [
         ...(hasKvm ? [] : ["echo aether: this node has no working KVM, so the machine is emulated"]),
         ...virtiofsCommands(task),
+        ...(loopback === null ? [] : relayCommands({ host: task.host, forwards, target: { loopback }, connectionsMax })),
       ],
       // The user network passes the guest's queries to the first nameserver in resolv.conf.
-      command: withResolver(task, qemuCommand(task, { hasKvm, cpuKilohertz, tap, isIsolated })),
+      command: withResolver(task, qemuCommand(task, host)),
       guest: { atBoot: [], powerOff: "poweroff" },
     };
   }

@@ -42,7 +42,8 @@ async function put(path: string, body: Body): Promise<string | void> {
   }
   if (isRunning) return "not supported after starting the microVM";
   if ((body["drive_id"] ?? body["iface_id"]) !== path.split("/")[2]) return "the ids in path and body differ";
-  if (Number(body["vcpu_count"]) > 1 && Number(body["vcpu_count"]) % 2 === 1) return "vcpu_count is neither 1 nor even";
+  if (body["smt"] === true && Number(body["vcpu_count"]) > 1 && Number(body["vcpu_count"]) % 2 === 1)
+    return "vcpu_count is neither 1 nor even";
   const files = [body["kernel_image_path"], body["initrd_path"], body["path_on_host"]];
   if (files.some((file) => typeof file === "string" && !existsSync(file))) return "no such file";
   configured.set(path, body);
@@ -59,6 +60,8 @@ async function boot(): Promise<void> {
     const guest = connect(port, "127.0.0.1").on("error", () => client.destroy());
     client
       .on("error", () => guest.destroy())
+      // Firecracker knows no half-closed connection from the host.
+      .on("end", () => guest.unpipe(client).resume())
       .pipe(guest)
       .pipe(client);
   }).listen(setting("/vsock", "uds_path"));

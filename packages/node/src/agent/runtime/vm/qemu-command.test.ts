@@ -1,0 +1,24 @@
+import { expect, it } from "vitest";
+import type { Task } from "../runtime.ts";
+import { assignmentOf } from "../testing/task.ts";
+import { qemuCommand } from "./qemu-command.ts";
+
+function userNetwork(host: string, protocol: "tcp" | "udp", tap: string | null, isIsolated: boolean): string | undefined {
+  const vm = { engine: "qemu", machine: "q35", balloon: false } as const;
+  const assignment = assignmentOf({ kind: "vm", vm, ports: [{ name: "main", protocol, to: 53 }] });
+  const task: Task = { ...assignment, id: "a", folder: "/a", host, ports: { main: 20_000 }, artifacts: {}, volumes: {} };
+  return qemuCommand(task, { hasKvm: true, cpuKilohertz: 1, tap, isIsolated }).find((word) => word.startsWith("user,"));
+}
+
+it("forwards the node's own port to a guest that has a gateway", () => {
+  expect(userNetwork("192.0.2.1", "udp", null, false)).toBe("user,restrict=off,hostfwd=udp:192.0.2.1:20000-:53,id=user");
+});
+
+it.each([
+  ["in a VLAN", "tap0", false, /in a VLAN cannot answer/],
+  ["that is isolated", null, true, /isolated machine cannot answer/],
+])("a guest %s takes TCP on loopback, apart from another node's on this computer, and no UDP", (_, tap, isIsolated, refusal) => {
+  expect(userNetwork("192.0.2.1", "tcp", tap, isIsolated)).toMatch(/restrict=on,hostfwd=tcp:127\.[\d.]+:20000-:53/);
+  expect(userNetwork("192.0.2.2", "tcp", tap, isIsolated)).not.toBe(userNetwork("192.0.2.1", "tcp", tap, isIsolated));
+  expect(() => userNetwork("192.0.2.1", "udp", tap, isIsolated)).toThrow(refusal);
+});
