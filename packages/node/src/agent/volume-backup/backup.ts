@@ -5,7 +5,8 @@ import { FolderContent, isFolder } from "../runtime/disks/folder-content.ts";
 import { runTool } from "../runtime/tool.ts";
 import { betweenHooks } from "./hooks.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
-import { countOf, messageOf, omissionIn, shortId } from "./restic-output.ts";
+import { Omissions } from "./omissions.ts";
+import { countOf, messageOf, shortId } from "./restic-output.ts";
 import { isIncomplete, lacksRepository, type Restic } from "./restic.ts";
 import { takeSnapshot } from "./snapshots.ts";
 
@@ -69,20 +70,20 @@ async function upload(job: Job, restic: Restic, disk: Disk, consistency: Consist
     else if (message["message_type"] === "status")
       job.say({ step: "backing up", doneBytes: countOf(message["bytes_done"]), totalBytes: countOf(message["total_bytes"]) });
   };
-  /** The first file that it lacks, but a deleted one only if there is no other. */
-  const lacks: { first: ReturnType<typeof omissionIn> } = { first: null };
-  const onErrorLine = (line: string): void => {
-    if (lacks.first?.isDeleted !== false) lacks.first = omissionIn(line) ?? lacks.first;
-  };
+  const omissions = new Omissions();
   async function forget(fault: unknown): Promise<never> {
     await forgetAttempts(job, restic);
     throw fault;
   }
   job.say({ step: "backing up" });
   await restic
-    .run(["backup", "--json", "--host", hostOf(volume, tenant), ...tags, ...words], { through, onLine, onErrorLine })
+    .run(["backup", "--json", "--host", hostOf(volume, tenant), ...tags, ...words], {
+      through,
+      onLine,
+      onErrorLine: omissions.take,
+    })
     .catch(async (error: unknown) => {
-      const { first } = lacks;
+      const first = await omissions.gravest(disk.path);
       const fault = first && new Error(`${first.text}; check its owner and mode, or run the agent as root`, { cause: error });
       if (!isIncomplete(error)) throw fault !== null && String(error).includes("snapshot is empty") ? fault : error;
       // Files that a running program has deleted meanwhile are no loss.

@@ -24,6 +24,7 @@ import { makeQuickRepository } from "./testing/quick-repository.ts";
 import { canMount, canRunS3, canRunSshd, makeSshKey, pathOf, startS3, startSshd } from "./testing/servers.ts";
 
 const [volume, password] = ["db.0.data", "planted-pa55word"];
+const restic = pathOf("restic");
 const patiently = { timeout: 60_000, interval: 10 };
 const sh = (script: string) => ["/bin/sh", "-c", script];
 const restoreOf = ({ backup }: Outcome): JobTask => ({ kind: "restore", from: volume, backup: backup?.id ?? "" });
@@ -226,6 +227,35 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     expect([(await node.backup()).fault, node.count()]).toEqual([expect.stringMatching(denied), 0]);
     fs.chmodSync(join(node.data, "no such file or directory"), 0o600);
     expect([(await node.backup()).fault, node.count()]).toEqual([undefined, 1]);
+  });
+
+  it("where restic gives no reason for a missing file, the backup counts only if that file is gone", async () => {
+    const node = new Node();
+    // As restic 0.16.4 prints it.
+    const lacking = (...items: string[]) => {
+      const lines = items.map((item) => JSON.stringify({ message_type: "error", error: {}, during: "archival", item }));
+      node.wrapRestic(
+        `[ $1 = backup ] || exec ${restic} "$@"; ${restic} "$@"; printf '%s\\n' '${lines.join("' '")}' >&2; exit 3`,
+      );
+      return node.backup();
+    };
+    expect([(await lacking("wal/1", join(node.data, "-gone"))).fault, node.count()]).toEqual([undefined, 1]);
+    expect([(await lacking("wal/1", "file")).fault, node.count()]).toEqual([expect.stringContaining('cannot read "file"'), 1]);
+  });
+
+  it("sparse files come back with their holes, times and modes, also as a machine's disk", async () => {
+    const node = new Node();
+    const [disk, bytes] = [join(node.data, "disk.raw"), 24 * 2 ** 20];
+    execFileSync("sh", [
+      "-c",
+      `truncate -s ${bytes / 2} "$0"; echo data >>"$0"; truncate -s ${bytes} "$0"; chmod 440 "$0"`,
+      disk,
+    ]);
+    const facts = () => execFileSync("sh", ["-c", 'cksum "$0"; stat -c "%a %.9Y" "$0"', disk], { encoding: "utf8" }).split("\n");
+    const [before, backup] = [facts(), await node.backup()];
+    const isSparse = () => fs.statSync(disk).blocks * 512 < bytes / 4;
+    expect([await node.restore(backup), facts(), isSparse()]).toEqual([{}, before, true]);
+    expect([await node.restore(backup, { machine: true }), facts()[0], isSparse()]).toEqual([{}, before[0], true]);
   });
 
   it.skipIf(!canMount())("a restore that fills the disk says so, and leaves the old data", async () => {

@@ -11,6 +11,13 @@ export interface Stored {
   readonly tags: ReadonlyMap<string, string>;
 }
 
+export interface Omission {
+  readonly isDeleted: boolean;
+  readonly text: string;
+  /** Its path, if restic gives no reason. */
+  readonly unexplained?: string;
+}
+
 type Fields = Readonly<Record<string, unknown>>;
 
 const consistencies: readonly Consistency[] = ["stopped", "snapshot", "frozen", "hook"];
@@ -48,15 +55,21 @@ export const consistencyOf = ({ tags }: Stored): Consistency =>
   consistencies.find((each) => each === tags.get("consistency")) ?? "none";
 
 /** Of a line that `backup --json` prints as an error: why the backup lacks a file. Null: it does not, as after a failure to count it. */
-export function omissionIn(line: string): { readonly isDeleted: boolean; readonly text: string } | null {
+export function omissionIn(line: string): Omission | null {
   const { message_type: type, during, error, item } = messageOf(line);
   if (type !== "error" || during === "scan") return null;
-  // restic 0.14 gives the errno, or nothing for a folder; later releases give a text.
+  // restic 0.14 gives the errno, or nothing for a folder; 0.16.3 to 0.17.0 give nothing (its issue 4945); later releases give a text.
   const { Err: errno, message } = fieldsOf(error);
-  const why =
-    getSystemErrorMap().get(-countOf(errno))?.[1] ?? (typeof message === "string" ? message : "restic does not say why");
+  const reason = getSystemErrorMap().get(-countOf(errno))?.[1] ?? (typeof message === "string" ? message : undefined);
+  const why = reason ?? "restic does not say why";
+  // JSON has replaced the bytes of a name that is no UTF-8, so that name cannot be looked up.
+  const isNamed = typeof item === "string" && item !== "" && !/[\0\uFFFD]/.test(item);
   const text = `the agent cannot read ${JSON.stringify(String(item).slice(-200))}: ${why.slice(-100)}`;
-  return { isDeleted: why.endsWith("no such file or directory"), text };
+  return {
+    isDeleted: why.endsWith("no such file or directory"),
+    text,
+    ...(reason === undefined && isNamed && { unexplained: item }),
+  };
 }
 
 const remedies: readonly (readonly [RegExp, string])[] = [

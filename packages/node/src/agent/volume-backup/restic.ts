@@ -9,6 +9,7 @@ import type { Repository } from "@aether/core/workload-spec/backup";
 import { lackOfProgram } from "../runtime/process.ts";
 import { toolEnvironment } from "../runtime/tool.ts";
 import { textIn } from "../telemetry/reading.ts";
+import { writeSparse } from "./holes.ts";
 import { faultIn, isLocked, isMissing, storedIn, type Stored } from "./restic-output.ts";
 
 export interface ResticSetting {
@@ -25,6 +26,8 @@ export interface ResticSetting {
 export interface Call {
   /** A shell script that ends by running restic, which is "$@", and its `$0`. The agent itself opens no path that may hang. */
   readonly through?: readonly [script: string, path: string];
+  /** A file that gets its output, with holes in place of zeros. */
+  readonly into?: string;
   readonly onLine?: (line: string) => void;
   readonly onErrorLine?: (line: string) => void;
   readonly onStart?: (pid: number) => void;
@@ -48,6 +51,7 @@ class ResticError extends Error {
 /** Exit code 3: it has stored a backup that lacks files. Their names are in its errors, and may say anything. */
 export const isIncomplete = (error: unknown): boolean => error instanceof ResticError && error.code === 3;
 const fatalOf = (error: unknown): string => (error instanceof ResticError && !isIncomplete(error) ? error.errors : "");
+export const lacksFlag = (error: unknown, flag: string): boolean => fatalOf(error).includes(`unknown flag: ${flag}`);
 export const lacksRepository = (error: unknown): boolean => isMissing(fatalOf(error));
 
 /** restic takes another computer's lock for stale after 30 minutes. */
@@ -148,7 +152,7 @@ export class Restic {
   }
 
   /** On SIGINT restic removes its lock. It gets that signal also when the agent dies. */
-  async #once(words: readonly string[], { through, onLine, onErrorLine, onStart }: Call): Promise<string> {
+  async #once(words: readonly string[], { through, into, onLine, onErrorLine, onStart }: Call): Promise<string> {
     const { signal } = this.#s;
     signal.throwIfAborted();
     const shell = through === undefined ? [] : ["sh", "-c", ...through];
@@ -164,16 +168,19 @@ export class Restic {
     };
     child.stderr.setEncoding("utf8").on("data", (text: string) => (errors = (errors + text).slice(-errorCharsMax)));
     if (onErrorLine) createInterface({ input: child.stderr }).on("line", onErrorLine);
+    const written = into === undefined ? null : writeSparse(child.stdout, into);
     if (onLine) createInterface({ input: child.stdout }).on("line", onLine);
-    else child.stdout.setEncoding("utf8").on("data", (text: string) => (printed += printed.length < outputCharsMax ? text : ""));
+    else if (written === null)
+      child.stdout.setEncoding("utf8").on("data", (text: string) => (printed += printed.length < outputCharsMax ? text : ""));
     if (child.pid !== undefined) onStart?.(child.pid);
     const listener = addAbortListener(signal, end);
     const code = await new Promise<number | null>((resolve, reject) =>
       child.once("close", resolve).once("error", reject),
     ).finally(() => listener[Symbol.dispose]());
     signal.throwIfAborted();
-    if (code === 0) return printed;
-    throw new ResticError(words[0] ?? "", code, textIn(this.#sshLog).slice(-errorCharsMax) + errors, this.#secrets);
+    const unwritten = (await written) ?? "";
+    if (code === 0 && unwritten === "") return printed;
+    throw new ResticError(words[0] ?? "", code, textIn(this.#sshLog).slice(-errorCharsMax) + errors + unwritten, this.#secrets);
   }
 
   /** restic may end before it has passed on why ssh has failed. */

@@ -3,9 +3,10 @@ import { join } from "node:path";
 import type { Disk } from "../runtime/disks/content.ts";
 import { runTool } from "../runtime/tool.ts";
 import { textIn } from "../telemetry/reading.ts";
+import { digHoles } from "./holes.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
 import type { Stored } from "./restic-output.ts";
-import type { Restic } from "./restic.ts";
+import { lacksFlag, type Call, type Restic } from "./restic.ts";
 
 type Source = Pick<Stored, "id" | "tags">;
 
@@ -40,10 +41,9 @@ async function download(job: Job, restic: Restic, { id, tags }: Source, { type, 
   say();
   try {
     // A machine gets only the content of one file: the backup may be a container's, with links to the node's files.
-    const disk = type === "device" ? path : join(path, diskFile);
-    if (job.order.machine)
-      await restic.run(["dump", id, `/${diskFile}`], { through: ['umask 77; exec "$@" >"$0"', disk], onStart });
-    else if (!tags.has("empty")) await restic.run(["restore", id, "--target", path, "--verify"], { onStart });
+    const output = type === "device" ? { through: ['exec "$@" >"$0"', path] as const } : { into: join(path, diskFile) };
+    if (job.order.machine) await restic.run(["dump", id, `/${diskFile}`], { ...output, onStart });
+    else if (!tags.has("empty")) await restoreFiles(job, restic, id, path, { onStart });
   } finally {
     clearInterval(timer);
   }
@@ -52,4 +52,21 @@ async function download(job: Job, restic: Restic, { id, tags }: Source, { type, 
   if (process.getuid?.() === 0) await runTool("chown", [`+${uid}:+${gid}`, "--", path]);
   // Five digits also clear the bits that a folder has inherited.
   await runTool("chmod", [mode.padStart(5, "0"), "--", path]);
+}
+
+/** `--sparse` came with restic 0.15. */
+async function restoreFiles(job: Job, restic: Restic, id: string, path: string, call: Call): Promise<void> {
+  const words = ["restore", id, "--target", path, "--verify"];
+  try {
+    return void (await restic.run([...words, "--sparse"], call));
+  } catch (error) {
+    if (!lacksFlag(error, "--sparse")) throw error;
+  }
+  await restic.run(words, call).catch((error: Error) => {
+    if (!error.message.includes("a disk is full")) throw error;
+    throw new Error(`restic 0.14 needs room for the holes of sparse files too, and 0.15 does not; ${error.message}`, {
+      cause: error,
+    });
+  });
+  await digHoles(path, job.signal);
 }
