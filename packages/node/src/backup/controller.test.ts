@@ -220,6 +220,23 @@ describe("the leader", () => {
     expect(fleet.row.last?.upTo).toBeLessThan(fleet.bench.world.index);
   });
 
+  it.each([
+    ["changes go on", 360, true],
+    ["nothing changes", 3_720, false],
+  ])("keeps its deadline though it is another one each minute, while %s", async (_name, seconds, isWritten) => {
+    const fleet = new Fleet();
+    await fleet.pass(40_000);
+    const first = fleet.row.last;
+    fleet.now = Math.max(fleet.now, first?.at ?? 0);
+    for (let at = 0; at < seconds; at += 10) {
+      if (at % 60 === 0) [fleet.leader, fleet.term] = [(fleet.leader % 3) + 1, fleet.term + 1];
+      if (isWritten) fleet.set(at);
+      await fleet.pass(600);
+      fleet.now += 9_400;
+    }
+    expect(fleet.row.last?.commit).not.toBe(first?.commit);
+  });
+
   it("writes nothing while nothing is wanted, and every hour all the same", async () => {
     const fleet = new Fleet();
     await fleet.pass(40_000);

@@ -8,6 +8,7 @@ import { backupsOf, type BackupReceipt, type BackupRequest } from "@aether/core/
 import { theCluster } from "@aether/core/cluster/state";
 import type { BackupSettings } from "@aether/core/config/backup-settings";
 import type { Command } from "@aether/core/kernel/command";
+import { members } from "@aether/core/node/state";
 import type { BackupMade } from "@aether/store/backup/types";
 import { ObjectDamaged } from "@aether/store/git/object";
 import type { Answer, EventStore } from "@aether/store/types";
@@ -74,7 +75,7 @@ interface Leading {
   /** In another one somebody else may have led, and recorded backups, between two looks. */
   readonly term: number;
   readonly since: number;
-  readonly schedule: BackupSchedule;
+  schedule: BackupSchedule;
   readonly unsubscribe: () => void;
   writer: CommitWriter | null;
   settled: boolean;
@@ -218,7 +219,15 @@ export class BackupController {
     if (settled !== "") this.#o.log.warn("backup-line", { why: settled });
     leading.note = settled;
     leading.settled = true;
+    leading.schedule = new BackupSchedule(this.#o.settings, now(), this.#backupAgeMs());
     return true;
+  }
+
+  /** Before the first backup, the age of the oldest member's row: the cluster is at least as old. */
+  #backupAgeMs(): number {
+    const { store, wallClock } = this.#o;
+    const at = backupsOf(store.world).last?.at ?? Math.min(...[...store.world.all(members)].map((member) => member.at));
+    return Math.max(0, wallClock() - at);
   }
 
   async #backUp(leading: Leading, writer: CommitWriter, open: BackupRequest): Promise<void> {

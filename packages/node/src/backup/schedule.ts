@@ -14,10 +14,14 @@ export class BackupSchedule {
   #firstChange: number | null = null;
   #lastChange = 0;
 
-  /** `now`: when this leader began; the interval is counted from there. */
-  constructor(settings: Pick<BackupSettings, "intervalMs" | "debounceMs">, now: number) {
+  /**
+   * `ageMs`: of the last backup, whoever made it. A new leader cannot know when the changes since then began, and counts them from there:
+   * otherwise leaders that follow each other quickly would never back up.
+   */
+  constructor(settings: Pick<BackupSettings, "intervalMs" | "debounceMs">, now: number, ageMs = 0) {
     this.#settings = settings;
-    this.#lastBackup = now;
+    this.#lastBackup = now - ageMs;
+    if (ageMs > 0) [this.#firstChange, this.#lastChange] = [now - ageMs, now];
   }
 
   /** Something changed. */

@@ -15,7 +15,7 @@ export interface CheckpointPace {
 export interface CheckpointState {
   /** Index of the newest checkpoint's own entry, 0 for none. */
   readonly recordedAt: number;
-  /** When it was recorded, or when this leader began: milliseconds of the same clock as `now`. */
+  /** When it was recorded, by whichever leader: milliseconds of the same clock as `now`. */
   readonly since: number;
 }
 

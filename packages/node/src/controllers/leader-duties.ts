@@ -109,20 +109,27 @@ function checkpointController({
   signer,
   checkpoints,
   now,
+  clock,
   member: { store },
 }: LeaderDutiesOptions): NodeController {
   return {
     name: "checkpoints",
     watches: "log",
     gapMs: sampleMs,
-    start: ({ world, wakeIn }) => {
+    start: ({ world, wakeIn, isActive }) => {
       let last = { recordedAt: -1, since: 0 };
       return {
-        reconcile: () => {
+        reconcile: async () => {
           const row = theCluster(world)?.row;
           if (row === undefined) return [];
           const recordedAt = row.checkpoint?.index ?? 0;
-          if (recordedAt !== last.recordedAt) last = { recordedAt, since: now() };
+          if (recordedAt !== last.recordedAt) {
+            // A new leader goes on with the wait of the one before.
+            const page = last.recordedAt < 0 ? await store.entries(Math.max(1, recordedAt), 8) : { entries: [] };
+            const at = "entries" in page ? page.entries.find((entry) => entry.at > 0)?.at : 0;
+            last = { recordedAt, since: now() - (at === undefined ? 0 : Math.max(0, clock.now() - at)) };
+            if (!isActive()) return [];
+          }
           if (!checkpointDue(last, store.applied, now(), checkpoints)) {
             if (store.applied > recordedAt) wakeIn(last.since + (checkpoints?.ms ?? checkpointMs) - now());
             return [];

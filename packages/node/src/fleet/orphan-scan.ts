@@ -15,19 +15,22 @@ export interface OrphanScanParts {
 }
 
 export const orphanScanEveryMs = 300_000;
+/** Between the list that first shows a stray and the next. */
+const confirmMs = 30_000;
 const namedMax = 5;
 
 /** A stray is told of when two lists in a row show it, because what is being removed at the moment may be in one of them. */
 export function makeOrphanScan({ cluster, world, compute, now }: OrphanScanParts): PeriodicTask {
-  let nextAt = now() + orphanScanEveryMs;
+  // On the clock's grid, so that leaders which follow each other quickly do not put the scan off for good.
+  let nextAt = Math.ceil((now() + confirmMs) / orphanScanEveryMs) * orphanScanEveryMs;
   let before: ReadonlySet<string> = new Set();
   const labels = { ...clusterLabels(cluster.name), [labelKeys.clusterId]: cluster.id };
   const work = async (signal: AbortSignal) => {
     const asked = await ask(compute.list(labels), signal);
     if (!asked.ok) return later(conditionOf(asked.error));
-    nextAt = now() + orphanScanEveryMs;
     const strays = asked.value.filter((instance) => !isKnown(world, instance));
     const again = strays.filter(({ id }) => before.has(id));
+    nextAt = now() + (again.length < strays.length ? confirmMs : orphanScanEveryMs);
     before = new Set(strays.map(({ id }) => id));
     return again.length === 0 ? nothing : later(orphanCondition(again));
   };
