@@ -19,7 +19,10 @@ export interface ShownThing {
 }
 
 /** The part of a plan that is shown. `things` may hold only the first of them. */
-export interface ShownPlan extends Pick<RestorePlan, "disrupted" | "deployments" | "missingVolumes" | "missingArtifacts"> {
+export interface ShownPlan extends Pick<
+  RestorePlan,
+  "goesOn" | "disrupted" | "deployments" | "missingVolumes" | "missingArtifacts"
+> {
   readonly created: number;
   readonly changed: number;
   readonly removed: number;
@@ -60,6 +63,7 @@ const effects = {
 function warningsOf(plan: ShownPlan, paint: Paint): readonly string[] {
   const { disrupted = [], deployments = [], missingVolumes = [], missingArtifacts = [] } = plan;
   const lists = [
+    (plan.goesOn ?? []).map(({ what }) => printable(what)),
     deployments.flatMap(({ service, rolledBack, returnsTo }) => [
       ...(rolledBack === null ? [] : [`deployment ${rolledBack} is rolled back`]),
       ...(returnsTo === null ? [] : [`service ${service} returns to ${printable(returnsTo)} by a deployment`]),

@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/api/client-paths";
+import type { LooseEnd } from "@aether/core/restore-report/goes-on";
 import type { RestorePlan, RestoreAnswer } from "../context/api.ts";
 import { connect, type Connection } from "../context/connection.ts";
 import { confirm } from "../shell/confirm.ts";
@@ -12,6 +13,7 @@ import { humanDuration } from "../shell/table.ts";
 import { shortCommit } from "../repository/commit-text.ts";
 import { momentText } from "../shell/moment.ts";
 import { askForUnreadable } from "../secret/unreadable.ts";
+import { looseEndsOf, renderLooseEnds } from "./loose-ends.ts";
 import { isEmpty, renderPlan } from "./plan-text.ts";
 import { sourceOf, thingsMax, thingsShown, type Source } from "./source.ts";
 import { watchRestore } from "./watch-restore.ts";
@@ -48,7 +50,9 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
     }
     if (isEmpty(plan)) {
       const nothing = { restore: "", index: plan.index, before: plan.index, things: 0, kept: plan.kept, source: plan.source };
-      shell.out(json ? `${JSON.stringify(nothing)}\n` : `${headOf(plan)}${renderPlan(plan, shell.paint)}nothing to do\n`);
+      const notBack = looseEndsOf(plan);
+      const text = `${headOf(plan)}${renderPlan(plan, shell.paint)}nothing to do\n${renderLooseEnds(notBack, sameContext(call))}`;
+      shell.out(json ? `${JSON.stringify({ ...nothing, ...(notBack.length > 0 && { notBack }) })}\n` : text);
       return exit.done;
     }
     const shown = `${headOf(plan)}${renderPlan(plan, shell.paint)}`;
@@ -58,11 +62,16 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
     await confirm(shell, `this changes ${counted(countOf(plan), "thing")}`, call.switched("yes"));
     try {
       const done = await apply(call, shell, connection, source, plan);
-      shell.out(json ? `${JSON.stringify(done)}\n` : doneText(done, plan, call));
+      const notBack = looseEndsOf({ ...plan, kept: done.kept });
+      shell.out(
+        json ? `${JSON.stringify({ ...done, ...(notBack.length > 0 && { notBack }) })}\n` : doneText(done, notBack, call),
+      );
       shell.err(await askForUnreadable(connection.api));
       return exit.done;
     } catch (error) {
-      if (!(error instanceof Failure) || error.reason !== "stale" || plans >= plansMax) throw error;
+      if (!(error instanceof Failure) || error.reason !== "stale" || call.switched("yes")) throw error;
+      const hint = "something keeps writing (see: aether events); stop it, or restore with --yes";
+      if (plans >= plansMax) throw new Failure(error.code, error.message, hint, error.reason);
       shell.err("the cluster has changed since this was planned; the plan is now:\n");
     }
   }
@@ -74,12 +83,12 @@ function planOf(call: Invocation, connection: Connection, source: Source): Promi
   return connection.api.call<RestorePlan>("POST", apiPaths.backups.plan, { body, timeoutMs: call.duration("timeout") ?? waitMs });
 }
 
-/** Sends the plan's digest along: only what was shown is done. */
+/** The plan's digest goes along, so that only what a person has approved is done. With --yes nobody has read it. */
 async function apply(call: Invocation, shell: Shell, connection: Connection, source: Source, plan: RestorePlan) {
   const progress = follow(shell);
   const watching = await watchRestore(connection.context, plan.index, (text) => progress.say(text));
   try {
-    const body = { ...source, only: call.texts("only"), plan: plan.digest };
+    const body = { ...source, only: call.texts("only"), ...(!call.switched("yes") && { plan: plan.digest }) };
     const timeoutMs = call.duration("timeout") ?? waitMs;
     const idempotencyKey = randomUUID();
     return await connection.api.call<RestoreAnswer>("POST", apiPaths.backups.restore, { body, idempotencyKey, timeoutMs });
@@ -96,15 +105,15 @@ function headOf({ source }: RestorePlan): string {
   return `back to index ${source.index}, ${momentText(source.at)} (${humanDuration(Math.max(0, Date.now() - source.at))} ago), from ${of}:\n`;
 }
 
-function doneText(done: RestoreAnswer, { deployments = [] }: RestorePlan, call: Invocation): string {
+const sameContext = (call: Invocation): string =>
+  call.text("context") === undefined ? "" : ` --context ${call.text("context")}`;
+
+function doneText(done: RestoreAnswer, notBack: readonly LooseEnd[], call: Invocation): string {
   const kept = done.kept.length === 0 ? "" : `, ${done.kept.length} kept`;
-  const same = call.text("context") === undefined ? "" : ` --context ${call.text("context")}`;
-  const going = deployments.map(
-    ({ service }) => `${service} is not back yet; to follow its deployment: aether deploy status --watch ${service}${same}\n`,
-  );
+  const same = sameContext(call);
   return (
     `restored ${counted(done.things, "thing")} at index ${done.index}${kept}\n` +
-    going.join("") +
+    renderLooseEnds(notBack, same) +
     `undo: aether backup restore --at-index ${done.before}${same}\n`
   );
 }

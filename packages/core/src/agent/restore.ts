@@ -4,6 +4,8 @@ import * as Schema from "effect/Schema";
 import { canonicalJson } from "../kernel/canonical-json.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { Noun } from "../kernel/noun.ts";
+import type { World } from "../kernel/world.ts";
+import { drainObstacle, isMachineDrain, isRebootDrain } from "../node/borrowed-drain.ts";
 import { isMemberName, standingOf, type AgentRow } from "./state.ts";
 import { AgentDrainCancelled, AgentDrainStarted, AgentLabelled, AgentRestored, AgentRevoked, Desired } from "./events.ts";
 import { isDrained } from "./transitions.ts";
@@ -33,7 +35,7 @@ function desiredOf({ key, profile, duty, reason, revoked }: AgentRow): Desired {
   return { key, profile, duty: duty === "shutting-down" || key === null ? "gone" : staying, reason, revoked };
 }
 
-function restore(id: string, now: AgentRow | undefined, wanted: unknown): readonly DomainEvent[] | string {
+function restore(id: string, now: AgentRow | undefined, wanted: unknown, world?: World): readonly DomainEvent[] | string {
   if (wanted === undefined)
     return now?.left === true ? [] : "nodes are not removed by a restore: aether node shutdown NODE does it";
   const decoded = decode(wanted);
@@ -44,13 +46,17 @@ function restore(id: string, now: AgentRow | undefined, wanted: unknown): readon
   if (desired.revoked && desired.key === now.key && standingOf(now) === "active")
     return [AgentRevoked.of(id, { reason: desired.reason })];
   if (desired.duty === "gone" || desired.revoked) return [];
-  if (standingOf(now) !== "active" || now.duty === "shutting-down") return "it was revoked or has left, and has to join again";
-  if (now.key !== desired.key) return "another box has this name now";
+  if (standingOf(now) !== "active" || now.duty === "shutting-down")
+    return "it was revoked or has left, and has to join again: aether agent token create --command";
+  if (now.key !== desired.key) return `another box has this name now: aether node show ${id}`;
   const events: DomainEvent[] = [];
   if (canonicalJson(now.profile) !== canonicalJson(desired.profile))
     events.push(AgentLabelled.of(id, { profile: desired.profile }));
-  if (desired.duty === "drained" && now.duty === "on-duty")
+  const isOnDuty = desired.duty === "on-duty" || isRebootDrain(desired.reason);
+  const obstacle = isDrained(now.duty) ? drainObstacle(world, id, isOnDuty) : null;
+  if (obstacle !== null) return events.length > 0 ? events : obstacle;
+  if (!isOnDuty && !isMachineDrain(desired.reason) && now.duty === "on-duty")
     events.push(AgentDrainStarted.of(id, { reason: desired.reason, evacuates: true }));
-  if (desired.duty === "on-duty" && isDrained(now.duty)) events.push(AgentDrainCancelled.of(id, {}));
+  if (isOnDuty && isDrained(now.duty)) events.push(AgentDrainCancelled.of(id, {}));
   return events;
 }

@@ -156,6 +156,8 @@ const impact = {
   deployments: Schema.optionalKey(
     Schema.Array(Schema.Struct({ service: Text, rolledBack: Schema.NullOr(Text), returnsTo: Schema.NullOr(Text) })),
   ),
+  /** Work under way that a restore does not end. `command` ends it, or shows it. */
+  goesOn: Schema.optionalKey(Schema.Array(Schema.Struct({ what: Text, command: Text }))),
   /** Their records would come back, without their data. */
   missingVolumes: Schema.optionalKey(Schema.Array(Text)),
   /** No member that answers has their bytes. */

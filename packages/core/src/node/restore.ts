@@ -2,6 +2,7 @@
 import type { Rejection } from "../kernel/command.ts";
 import type { DomainEvent } from "../kernel/event.ts";
 import type { World } from "../kernel/world.ts";
+import { drainObstacle, isRebootDrain } from "./borrowed-drain.ts";
 import { atRisk } from "./decide.ts";
 import { NodeDrainCancelled, NodeDrainStarted, reasonCharsMax } from "./events.ts";
 import { members, type NodeRow } from "./state.ts";
@@ -48,15 +49,22 @@ export function checkNodes(before: World, after: World, changed: ReadonlySet<str
   return null;
 }
 
-export function restoreNode(id: string, now: NodeRow | undefined, wanted: unknown): readonly DomainEvent[] | string {
+export function restoreNode(
+  id: string,
+  now: NodeRow | undefined,
+  wanted: unknown,
+  world?: World,
+): readonly DomainEvent[] | string {
   if (wanted === undefined) return "nodes are not removed by a restore: aether node shutdown NODE does it";
   const { duty, reason = "" } = (wanted ?? {}) as { readonly duty?: unknown; readonly reason?: unknown };
   if (duty === "gone") return [];
   if (duty !== "on-duty" && duty !== "drained") return "the backup does not say whether it should be on duty";
   if (now === undefined) return "there is no such node now: aether cluster scale --nodes N brings up new ones";
   if (desiredDutyOf[now.duty] === "gone") return "it is shutting down, and does not come back";
-  if (desiredDutyOf[now.duty] === duty) return [];
-  if (duty === "on-duty") return [NodeDrainCancelled.of(id, {})];
+  const isOnDuty = duty === "on-duty" || isRebootDrain(String(reason));
+  if (desiredDutyOf[now.duty] === "drained")
+    return drainObstacle(world, id, isOnDuty) ?? (isOnDuty ? [NodeDrainCancelled.of(id, {})] : []);
+  if (isOnDuty) return [];
   if (now.duty === "joining") return "it is still joining: drain it when it is on duty";
   if (typeof reason !== "string" || reason.length > reasonCharsMax) return "the backup's reason for its drain is none";
   return [NodeDrainStarted.of(id, { reason })];

@@ -3,6 +3,9 @@ import { describe, expect, it } from "vitest";
 import { agentController } from "../agent/controller.ts";
 import { AgentEvacuated } from "../agent/events.ts";
 import { agents, type AgentRow } from "../agent/state.ts";
+import { chosenBy, planRestore } from "../backup/plan.ts";
+import { registry } from "../registry.ts";
+import { workThatGoesOn } from "../restore-report/goes-on.ts";
 import { disruptionController } from "../disruption-rules/decide.ts";
 import type { Command } from "../kernel/command.ts";
 import { PlacementForgotten, PlacementReported } from "../placement/events.ts";
@@ -260,5 +263,37 @@ describe("a rolling reboot", () => {
       expect(Math.max(...fleet.boots.values())).toBeLessThanOrEqual(1);
     });
     fc.assert(stories, { seed: 18, numRuns: 40 });
+  });
+});
+
+describe.each(["a1", "n2"])("a restore and the reboot of %s", (node) => {
+  const backUp = ({ bench }: Fleet) =>
+    registry.nouns.flatMap(({ name: noun, backup }) =>
+      backup === undefined
+        ? []
+        : [...bench.world.all(noun)].map((each) => ({ noun, id: each.id, wanted: backup.wanted(each.row) })),
+    );
+  const planOf = ({ bench }: Fleet, things: ReturnType<typeof backUp>) =>
+    planRestore(registry, bench.world, things, chosenBy(registry, []));
+  function rebooting() {
+    const fleet = new Fleet(node);
+    const before = backUp(fleet);
+    fleet.request();
+    fleet.until(() => fleet.nodes[0]?.startsWith("rebooting") === true);
+    return { fleet, before };
+  }
+
+  it("does not put a node on duty that is going down, and says that the reboot goes on", () => {
+    const { fleet, before } = rebooting();
+    const { things, kept } = planOf(fleet, before);
+    expect([things, kept[0]?.why]).toEqual([[], `reboot ${id} has it drained; afterwards: aether node undrain ${node}`]);
+    expect(workThatGoesOn(fleet.bench.world)).toEqual([{ what: `reboot ${id} goes on`, command: `aether reboot cancel ${id}` }]);
+  });
+
+  it("does not bring back the drain of a reboot that has ended, which nobody would end", () => {
+    const { fleet } = rebooting();
+    const during = backUp(fleet);
+    fleet.until();
+    expect([planOf(fleet, during).things, workThatGoesOn(fleet.bench.world)]).toEqual([[], []]);
   });
 });

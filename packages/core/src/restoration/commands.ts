@@ -22,6 +22,8 @@ const DesiredThings = Schema.Unknown.check(
 ) as Schema.Codec<readonly DesiredThing[], unknown>;
 
 const who = { roles: ["operator", "member"] } as const;
+/** Nobody has reviewed the plan, so a thing that was written since is restored all the same. From feature level 6 on. */
+const overrides = Schema.optionalKey(Schema.Literal(true));
 const restoration = { ...who, id: RestorationId } as const;
 
 /** Drops what another restoration has left. Refused: `conflict` when there is one of this id that is not the same. */
@@ -31,12 +33,12 @@ export const BeginRestore = defineCommand({ ...restoration, type: "BeginRestore"
 export const DropRestore = defineCommand({ ...restoration, type: "DropRestore", fields: {} });
 
 /** Refused: `stale` (a thing has changed since the plan was made), `conflict` (parts are missing, dropped), or as a noun's rules say. */
-export const ApplyRestore = defineCommand({ ...restoration, type: "ApplyRestore", fields: {} });
+export const ApplyRestore = defineCommand({ ...restoration, type: "ApplyRestore", fields: { overrides } });
 
 /** Refused: `stale`, `conflict` (a desired thing that is none of its noun; dropped), `not_found`, `too_large`. */
 export const StageRestorePart = defineCommand({
   ...who,
   id: PartId,
   type: "StageRestorePart",
-  fields: { things: DesiredThings },
+  fields: { things: DesiredThings, overrides },
 });

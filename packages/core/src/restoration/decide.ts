@@ -53,7 +53,8 @@ export function decideStage(registry: Registry, world: World, command: typeof co
     return reject("invalid", `restoration ${restoration} has ${parts} parts, and no part ${part}`, "begin another");
   if (staged.includes(part)) {
     const there = world.get(restorationParts, command.id)?.row.things ?? [];
-    const named = ({ noun, id, version }: Pick<ChangingThing, "noun" | "id" | "version">): unknown => ({ noun, id, version });
+    const named = ({ noun, id, version }: Pick<ChangingThing, "noun" | "id" | "version">): unknown =>
+      command.overrides === true ? { noun, id } : { noun, id, version };
     const same = jsonEqual(there.map(named), command.things.map(named));
     if (same) return nothing;
     return reject("conflict", `part ${part} of restoration ${restoration} is there, and is another one`, "begin another");
@@ -61,7 +62,7 @@ export function decideStage(registry: Registry, world: World, command: typeof co
   const things: ChangingThing[] = [];
   const facts: DomainEvent[] = [];
   for (const desired of command.things) {
-    const made = factsOf(registry, world, desired);
+    const made = factsOf(registry, world, command.overrides === true ? { ...desired, ...positionOf(world, desired) } : desired);
     if ("rejected" in made) return made;
     facts.push(...made.facts.map((fact) => asWritten(registry, fact, () => levelOf(world))));
     things.push(made.thing);
@@ -71,6 +72,11 @@ export function decideStage(registry: Registry, world: World, command: typeof co
   if (beyond !== undefined) return tooNew(world, beyond.type);
   const partStaged = events.RestorePartStaged.of(command.id, { things, events: facts });
   return { events: [partStaged, events.RestorePartAdded.of(restoration, { part })] };
+}
+
+function positionOf(world: World, { noun, id }: Pick<ChangingThing, "noun" | "id">): Pick<ChangingThing, "version" | "index"> {
+  const { version = 0, index = 0 } = world.get(noun, id) ?? {};
+  return { version, index };
 }
 
 function factsOf(
@@ -108,7 +114,7 @@ function staleness({ noun, id, version, index }: ChangingThing, stored: Stored |
 }
 
 /** Answer `{things, appliedAt}`, the index null when it is applied by this very entry. */
-export function decideApply(registry: Registry, world: World, { id }: typeof commands.ApplyRestore.Type): Decision {
+export function decideApply(registry: Registry, world: World, { id, overrides }: typeof commands.ApplyRestore.Type): Decision {
   const stored = need(world, id);
   if ("rejected" in stored) return stored;
   const { state, parts, staged, things, appliedAt } = stored.row;
@@ -123,7 +129,9 @@ export function decideApply(registry: Registry, world: World, { id }: typeof com
   for (let part = 1; part <= parts; part++) {
     const there = world.get(restorationParts, partId(id, part));
     if (there === undefined) throw new Error(`restoration ${id} counts its part ${part}, which is not there`);
-    for (const thing of there.row.things) {
+    const byThing = overrides && Map.groupBy(there.row.events, (event) => `${registry.nounOf(event.type)?.name}/${event.id}`);
+    for (const planned of there.row.things) {
+      const thing = byThing ? overridden(registry, world, planned, byThing.get(`${planned.noun}/${planned.id}`) ?? []) : planned;
       const refused = after.begin(thing) ? staleness(thing, world.get(thing.noun, thing.id)) : twice(thing);
       if (refused !== null) return refused;
       seen++;
@@ -137,6 +145,28 @@ export function decideApply(registry: Registry, world: World, { id }: typeof com
   return (
     refused ?? { events: [events.RestoreApplied.of(id, { things, events: count, entries })], answer: { things, appliedAt: null } }
   );
+}
+
+/**
+ * The thing as planned of its row of now, if its staged events still hold: its codec would make the same ones to lead from that row to what
+ * they leave. A field that they do not set keeps what was written, as if that write had come after the restore.
+ */
+function overridden(registry: Registry, world: World, thing: ChangingThing, staged: readonly DomainEvent[]): ChangingThing {
+  const [stored, codec] = [world.get(thing.noun, thing.id), registry.noun(thing.noun)?.backup];
+  if (codec === undefined || staleness(thing, stored) === null) return thing;
+  const [current, after] = [{ ...thing, ...positionOf(world, thing) }, new PlannedWorld(registry, world)];
+  if (staged.length === 0) return current;
+  after.begin(current);
+  for (const event of staged) after.add(event);
+  try {
+    const left = after.get(thing.noun, thing.id);
+    const made = (stored ?? left) && codec.restore(thing.id, stored?.row, left && codec.wanted(left.row), world);
+    const written = typeof made === "object" ? made.map((fact) => asWritten(registry, fact, () => levelOf(world))) : [];
+    return jsonEqual(written, staged) ? current : thing;
+  } catch {
+    // `evolve` throws on an event that the row can no longer take.
+    return thing;
+  }
 }
 
 /** Two plans for one thing would each be made of what it is now. */

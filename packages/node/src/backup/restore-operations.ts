@@ -4,8 +4,10 @@ import type * as shapes from "@aether/core/backup-job/shapes";
 import { thingsLimitDefault } from "@aether/core/backup-job/shapes";
 import { chosenBy } from "@aether/core/backup/plan";
 import type { WantedThing } from "@aether/core/backup/thing-files";
+import { theCluster } from "@aether/core/cluster/state";
 import { reject, type Rejection } from "@aether/core/kernel/command";
 import type { World } from "@aether/core/kernel/world";
+import { workThatGoesOn } from "@aether/core/restore-report/goes-on";
 import type { RestoreSource } from "@aether/core/restoration/state";
 import { disruptedWorkloads, missingVolumes, neededArtifacts } from "@aether/core/workload/restore-impact";
 import type { BackupReader } from "@aether/store/backup/backup-reader";
@@ -30,6 +32,7 @@ interface Planned {
 }
 
 const submitMs = 10_000;
+const triesMax = 5;
 
 export async function planRestoration(d: BackupDeps, asked: Asking): Promise<typeof shapes.RestorePlan.Type | Rejection> {
   const planned = await planOf(d, asked, true);
@@ -48,7 +51,9 @@ async function impactOf(d: BackupDeps, { plan, artifacts }: Planned) {
   const missingArtifacts = [...needed].flatMap(([digest, file]) => (held?.has(digest) === true ? [] : [{ digest, file }]));
   const volumes = missingVolumes(plan.things);
   const deployments = restoreDeployments(d.store.world, plan.things);
+  const goesOn = workThatGoesOn(d.store.world);
   return {
+    ...(goesOn.length > 0 && { goesOn }),
     ...(deployments.length > 0 && { deployments }),
     ...(disrupted.length > 0 && { disrupted }),
     ...(volumes.length > 0 && { missingVolumes: volumes }),
@@ -56,8 +61,20 @@ async function impactOf(d: BackupDeps, { plan, artifacts }: Planned) {
   };
 }
 
-/** The caller's rights count for every step: commands are submitted as the caller. */
+/** The caller's rights count for every step: commands are submitted as the caller. Without `plan`, other writers do not stop it. */
 export async function restoreBackup(
+  d: BackupDeps,
+  request: Asked,
+  asked: typeof shapes.RestoreRequest.Type,
+): Promise<typeof shapes.RestoreAnswer.Type | Rejection> {
+  for (let tries = 1; ; tries++) {
+    const done = await restoreOnce(d, request, asked);
+    if (!("rejected" in done) || done.reason !== "stale" || asked.plan !== undefined) return done;
+    if (tries === triesMax) return { ...done, hint: "stop what writes it (see: aether events), or restore the rest with --only" };
+  }
+}
+
+async function restoreOnce(
   d: BackupDeps,
   { caller }: Asked,
   asked: typeof shapes.RestoreRequest.Type,
@@ -72,15 +89,16 @@ export async function restoreBackup(
     const done = await d.gateway.settle({ command, actor: caller, request: { client: clientOf(caller), id: request } }, submitMs);
     return done.ok ? { index: done.index, answer: done.answer } : done.rejection;
   };
-  const done = await runnerOf(d).run(plan, source, submit);
+  const overrides = asked.plan === undefined && (theCluster(d.store.world)?.row.featureLevel ?? 1) >= 6;
+  const done = await runnerOf(d, overrides).run(plan, source, submit);
   if ("rejected" in done) return done;
   const index = done.index ?? d.store.applied;
   const before = done.index === null ? index : index - 1;
   return { restore: done.restore, index, before, things: done.things, kept: plan.kept, source: shownSource(source) };
 }
 
-const runnerOf = ({ registry }: BackupDeps): RestoreRunner =>
-  new RestoreRunner({ registry, rest: () => readTurns.next(), due: () => readTurns.due });
+const runnerOf = ({ registry }: BackupDeps, overrides = false): RestoreRunner =>
+  new RestoreRunner({ registry, overrides, rest: () => readTurns.next(), due: () => readTurns.due });
 
 /** `more`: a restore of the same may follow. */
 async function planOf(d: BackupDeps, asked: Asking, more: boolean): Promise<Planned | Rejection> {

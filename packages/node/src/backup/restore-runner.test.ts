@@ -76,6 +76,39 @@ function changedSince(count: number, text = ""): { bench: RulesBench; files: Map
   return { bench, files, things };
 }
 
+describe("a restore beside a script that writes before each of its steps", () => {
+  async function race(overrides: boolean, write: (bench: RulesBench, count: number) => unknown) {
+    const { bench, files, things } = changedSince(40);
+    const [remote, run] = [new Remote(bench), new RestoreRunner({ registry, overrides, partBytes: 2_000 })];
+    let count = 0;
+    remote.before = () => void write(bench, ++count);
+    const done = await run.run(await run.plan(bench.world, things, everything), source, remote.submit);
+    return { done, files, now: filesIn(bench.world) };
+  }
+  const writeAll = (bench: RulesBench, count: number) =>
+    ["new", ...Array.from({ length: 40 }).keys()].map((key) => bench.try(set(`app/${key}`, count)));
+
+  it("is refused if a person has approved its plan", async () => {
+    expect((await race(false, writeAll)).done).toMatchObject({ reason: "stale" });
+  });
+
+  it("otherwise brings back all things, also those that the script writes", async () => {
+    const { done, files, now } = await race(true, writeAll);
+    expect([done, now]).toEqual([expect.objectContaining({ things: 41 }), files]);
+  });
+
+  it("applies no event that the thing can no longer take", async () => {
+    const { done } = await race(true, (bench) => {
+      if (
+        bench.world.count("restoration-part") ===
+        bench.world.all<RestorationRow>("restoration")[Symbol.iterator]().next().value?.row.parts
+      )
+        bench.try({ type: "RemoveSetting", id: "app/new" });
+    });
+    expect(done).toMatchObject({ reason: "stale", message: expect.stringContaining("app/new does not exist") });
+  });
+});
+
 describe("a restore", () => {
   it("plans, stages in parts of which none is too large, applies, and leaves nothing to do", async () => {
     const { bench, files, things } = changedSince(300, "x".repeat(10_000));

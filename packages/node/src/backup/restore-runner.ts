@@ -61,6 +61,8 @@ export interface RestoreRunnerOptions {
   readonly partBytes?: number;
   /** Names the restoration: lower-case letters, digits and hyphens. Default: 64 random bits. */
   readonly drawId?: () => string;
+  /** Whether things that are written meanwhile are restored all the same. It needs feature level 6. */
+  readonly overrides?: boolean;
 }
 
 /** With what decide adds to the desired things they are well below an entry's limit. */
@@ -87,8 +89,10 @@ export class RestoreRunner {
   readonly #pause: (ms: number) => Promise<void>;
   readonly #drawId: () => string;
   readonly #partBytes: number;
+  readonly #terms: { readonly overrides?: true };
 
-  constructor({ registry, rest, due, pause, drawId, partBytes = partBytesMax }: RestoreRunnerOptions) {
+  constructor({ registry, rest, due, pause, drawId, partBytes = partBytesMax, overrides }: RestoreRunnerOptions) {
+    this.#terms = overrides === true ? { overrides } : {};
     this.#partBytes = Math.min(partBytes, partBytesMax);
     this.#registry = registry;
     this.#rest = rest ?? (() => new Promise((resolve) => setImmediate(resolve)));
@@ -153,7 +157,7 @@ export class RestoreRunner {
       const told = openReasons.has(refused.reason) ? notApplied(restore, refused) : refused;
       return "rejected" in dropped && openReasons.has(dropped.reason) ? { ...told, hint: leftStaged(restore, told) } : told;
     }
-    const applied = await ask("apply", ApplyRestore.of(restore, {}));
+    const applied = await ask("apply", ApplyRestore.of(restore, this.#terms));
     if (!("rejected" in applied)) return { restore, index: appliedIndex(applied), things };
     return this.#settle(restore, things, applied, ask);
   }
@@ -205,7 +209,7 @@ export class RestoreRunner {
         const part = ++next;
         const things = parts[part - 1] as DesiredThing[];
         // The things come from a backup: a fault in one refuses the restore.
-        const command = StageRestorePart.parse(StageRestorePart.unparsed(partId(restore, part), { things }));
+        const command = StageRestorePart.parse(StageRestorePart.unparsed(partId(restore, part), { things, ...this.#terms }));
         const done = "rejected" in command ? command : await ask(`part/${part}`, command);
         if ("rejected" in done) refused ??= done;
         else onProgress({ restore, staged: ++staged, parts: parts.length });
