@@ -33,6 +33,8 @@ import type { DomainEvent } from "@aether/core/kernel/event";
 import { expect, it } from "vitest";
 import { WorkloadDeclared, WorkloadRunDue } from "@aether/core/workload/events";
 import { specOf } from "@aether/core/workload-spec/testing/specs";
+import { samples as entranceSamples } from "@aether/core/entrance/testing/samples";
+import { samples as routingSamples } from "@aether/core/routing/testing/samples";
 import { commands, groups } from "../commands.ts";
 import { parseCommandLine } from "../shell/parse.ts";
 
@@ -47,6 +49,8 @@ const samples = [
   machineSamples,
   placementSamples,
   rebootSamples,
+  routingSamples,
+  entranceSamples,
   serviceSamples,
   upgradeSamples,
   volumeSamples,
@@ -199,6 +203,7 @@ const stories: readonly (readonly [
     [sample("InstanceConditionRaised")],
     sample("InstanceConditionResolved"),
   ],
+  ["routes-unserved:shop warning", "aether entrance open NODE", [sample("RoutingSet")], sample("EntranceOpened", { id: "a1" })],
   [
     "feed-failing:office warning",
     "aether service feed list",

@@ -2,6 +2,9 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { spawn } from "node-pty";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { apiPaths } from "@aether/core/api/client-paths";
+import { connectContext } from "../context/connection.ts";
+import { chooseContext, readContexts } from "../context/contexts.ts";
 import type { BackupsAnswer, BackupTaken, RestoreAnswer, RestorePlan, SettingsAnswer } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
 import type { StatusView } from "../cluster/status.ts";
@@ -219,6 +222,23 @@ describe("backups of a cluster", () => {
     expect(await ended).toBe(exit.rejected);
     expect(text).toContain("not confirmed: nothing was changed");
     expect(await value("app/x")).toBe("8");
+  });
+
+  it("come back with --yes though a script goes on writing", async () => {
+    const connection = await connectContext(chooseContext(await readContexts(operator.home), undefined, undefined));
+    const script = { isRunning: true };
+    const write = (count: number) =>
+      connection.api.call("PUT", apiPaths.settings.set("app/x"), { body: { value: `script ${count}` } });
+    await write(0);
+    const writing = (async () => {
+      for (let count = 1; script.isRunning; count++) await write(count);
+    })();
+    const done = await operator.run("backup", "restore", first.commit, "--yes").finally(() => (script.isRunning = false));
+    await writing.finally(() => connection.close());
+    expect(done, done.stderr).toMatchObject({
+      code: exit.done,
+      stdout: expect.stringMatching(/~ setting app\/x .*\nrestored /s),
+    });
   });
 
   it("complete their commits", async () => {

@@ -102,5 +102,9 @@ describe("backups pushed to a git server of a company", () => {
   it("are named by whoever destroys the cluster: they stay", async () => {
     const gone = await run("cluster destroy --yes");
     expect(gone.stdout).toContain(`its backups stay, with all settings in them:\n  ${server.url}a.git\n`);
+    expect([gone.stderr, gone.stdout]).toEqual([
+      expect.stringMatching(/first copy \S+\/secret\n/),
+      expect.stringContaining("cluster secret"),
+    ]);
   });
 });

@@ -13,7 +13,7 @@ import { humanDuration } from "../shell/table.ts";
 import { shortCommit } from "../repository/commit-text.ts";
 import { momentText } from "../shell/moment.ts";
 import { askForUnreadable } from "../secret/unreadable.ts";
-import { looseEndsOf, renderLooseEnds } from "./loose-ends.ts";
+import { looseEndsOf, renderLooseEnds } from "../repository/loose-ends.ts";
 import { isEmpty, renderPlan } from "./plan-text.ts";
 import { sourceOf, thingsMax, thingsShown, type Source } from "./source.ts";
 import { watchRestore } from "./watch-restore.ts";

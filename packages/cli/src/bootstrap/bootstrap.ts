@@ -1,6 +1,7 @@
 /** `aether cluster bootstrap`: twelve steps, and two more from a backup, each of which finds out what is already there before it acts. */
 import type { CloudProvider } from "@aether/cloud/provider";
 import { askForUnreadable } from "../secret/unreadable.ts";
+import { renderLooseEnds } from "../repository/loose-ends.ts";
 import { counted } from "../shell/counted.ts";
 import { parsePlace, type BackupPlace } from "../repository/place.ts";
 import type { Run } from "../shell/command.ts";
@@ -47,7 +48,9 @@ export const run: Run = async (call, shell) => {
   try {
     const ready = await bootstrapCluster(asked, shell, steps);
     for (const warning of steps.warnings) shell.err(`warning: ${warning}\n`);
-    shell.out(call.output === "json" ? `${JSON.stringify(ready)}\n` : readyText(ready, asked.from !== null));
+    const notBack = asked.from === null ? undefined : steps.journal.fromBackup?.notBack;
+    const text = readyText(ready, asked.from !== null) + renderLooseEnds(notBack ?? []);
+    shell.out(call.output === "json" ? `${JSON.stringify({ ...ready, notBack })}\n` : text);
     if (asked.from !== null) await noteInheritedAgents(shell, ready.name);
     return exit.done;
   } finally {

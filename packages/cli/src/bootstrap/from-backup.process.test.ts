@@ -82,6 +82,7 @@ describe("a cluster that is made from a backup", () => {
         code: exit.done,
         stdout: expect.stringContaining("cluster anew is ready: 1 member"),
       });
+      expect(last.stdout).toMatch(/not as in the backup:\n.*all people but you\n +aether operator add NAME\n/s);
       ids.add(killed.journal().identity?.clusterId ?? "");
       expect(ids.size).toBe(1);
       expect(ids.has("ab".repeat(16))).toBe(false);

@@ -18,6 +18,7 @@ import { exit, Failure, refused } from "../shell/failure.ts";
 import { remoteOf } from "../provision/cluster-plan.ts";
 import type { FromBackup } from "../home/journal.ts";
 import type { Peers } from "../provision/form.ts";
+import { leftBehind } from "./left-behind.ts";
 import { nounsOfThePlace, readWorld } from "./new-world.ts";
 import { restoreArtifacts } from "./restore-artifacts.ts";
 import type { Bootstrap, Did } from "../provision/steps.ts";
@@ -73,7 +74,8 @@ export async function restoreBackup(b: Bootstrap, peers: Peers, backup: SourceBa
   const earlier = await appliedBefore(peers.api, begun);
   const restored = earlier ?? (await restoreNow(b, peers.api, backup, begun));
   if (backup.artifactsAt) await restoreArtifacts(b, peers.api, backup.artifactsAt, backup.things);
-  await b.steps.write({ fromBackup: { ...begun, restoration: null, restored } });
+  const notBack = leftBehind(backup.things, b.steps.journal.agents);
+  await b.steps.write({ fromBackup: { ...begun, restoration: null, restored, notBack } });
   await rm(copyOf(b), { recursive: true, force: true });
   return { result: null, detail: `${counted(restored.things, "thing")} at index ${restored.index}` };
 }

@@ -36,6 +36,7 @@ export const run: Run = async (call, shell) => {
   const folder = clusterFolder(shell.home, name, journal?.settings.dataDir ?? null);
   const agents = Math.max(journal?.agents ?? 0, await countDoomedAgents(shell, name, journal));
   const work = call.switched("yes") || call.switched("dry-run") ? "" : await doomedWork(shell.home, name);
+  shell.err(await secretWarning(journal, folder));
   const hosts = (journal?.identity == null ? (plan ?? journal) : journal)?.hosts;
   if (hosts !== undefined) {
     const { path = null, remote = null } = (journal ?? plan)?.settings.backup ?? {};
@@ -165,7 +166,15 @@ async function backupsLeft(journal: Journal | null, nodes: readonly string[]): P
 const leftText = (left: readonly string[]): string =>
   left.length === 0
     ? ""
-    : `\nits backups stay, with all settings in them:\n${left.map((place) => `  ${printable(place)}`).join("\n")}`;
+    : `\nits backups stay, with all settings in them:\n${left.map((place) => `  ${printable(place)}`).join("\n")}\n` +
+      "a cluster from them needs this one's name and cluster secret, or it cannot read their secrets, the passwords of volumes' backups among them";
+
+/** Before the question, while the secret can still be copied. */
+async function secretWarning(journal: Journal | null, { secret }: ClusterFolder): Promise<string> {
+  const { path = null, remote = null } = journal?.settings.backup ?? {};
+  if ((path ?? remote) === null || (await readIfThere(secret)) === null) return "";
+  return `warning: the secrets in the backups that stay need the cluster secret, which is deleted; to keep it, first copy ${secret}\n`;
+}
 
 /** With credentials of another account, or for another region, nothing is seen and everything goes on costing money. */
 function refuseUnseen(journal: Journal | null, cloud: string): void {

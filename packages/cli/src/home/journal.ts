@@ -104,6 +104,8 @@ export interface FromBackup {
   readonly restoration: string | null;
   /** Null until it is restored. `index`: of the entry from which on it counts. */
   readonly restored: { readonly index: number; readonly things: number } | null;
+  /** What the restore has not brought back, for the run that finishes the cluster. */
+  readonly notBack?: readonly { readonly what: string; readonly command: string }[];
 }
 
 export interface Journal {

@@ -52,7 +52,7 @@ function trustOf(call: Invocation, base: EntranceSettings): Pick<EntranceSetting
   return { ...(trustedProxies && { trustedProxies }), ...(protocol === "on" && { proxyProtocol: true }) };
 }
 
-const timeFlags = {
+export const timeFlags = {
   "connect-timeout": "connectMs",
   "header-timeout": "headerMs",
   "keep-alive-timeout": "keepAliveMs",

@@ -34,6 +34,16 @@ export const volumeCommands: readonly CommandSpec[] = [
     load: () => import("./promote.ts"),
   },
   {
+    path: ["volume", "choose"],
+    summary: "Say which node has a volume's data, after a recovery",
+    about: "The instance waits for this when another node says that it took the volume over later. Nothing is deleted.",
+    examples: [{ line: "aether volume choose db.0.data a2", about: "" }],
+    args: [volumeArgument, { name: "node", about: "one of the two that `aether volume show` names" }],
+    flags: [yes],
+    outputs: tableAndJson,
+    load: () => import("./choose.ts"),
+  },
+  {
     path: ["volume", "remove"],
     summary: "Delete a volume and its data",
     about:

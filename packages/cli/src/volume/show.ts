@@ -21,6 +21,7 @@ export const run: Run = (call, shell) =>
       volume: id,
       state: stateText(volume),
       node,
+      "may be newer": volume.rival === undefined ? "" : `on ${volume.rival}; aether volume choose ${id} ${volume.rival}`,
       driver,
       location: volume.location ?? "",
       writer: volume.workload ?? "",

@@ -39,6 +39,10 @@ export const Report = Schema.Struct({
   watchdog: Schema.optionalKey(Schema.Struct({ timeoutMs: between(1_000, 600_000), virtual: Schema.Boolean })),
   /** From level 6 on. */
   warnings: Schema.optionalKey(Schema.Array(AgentWarning).check(Schema.isMaxLength(16))),
+  /** From level 6 on, in a cluster that was recovered: the first hundred volumes that a promotion or a restore has given it, and when. */
+  promotions: Schema.optionalKey(
+    Schema.Array(Schema.Struct({ volume: text(128), generation: Index, index: Index })).check(Schema.isMaxLength(100)),
+  ),
 });
 export type Report = typeof Report.Type;
 

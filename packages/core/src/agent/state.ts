@@ -87,23 +87,27 @@ function routingKeys(row: AgentRow): readonly string[] {
   return row.report !== null && row.report.state.level < portHoldsLevel ? ["no-port-holds"] : [];
 }
 
-export const agents: Table<AgentRow, "standing" | "contact" | "silent" | "generation" | "managed" | "bay" | "has"> = {
-  name: "agent",
-  indexes: {
-    standing: (row) => [standingOf(row)],
-    contact: ifActive((row) => row.contact),
-    silent: (row) => (isJudged(row) && (row.contact === "suspected" || row.contact === "lost") ? [row.contact] : []),
-    generation: ifActive((row) => String(reportedIn(row))),
-    managed: managedKeys,
-    bay: ({ profile: { labels } }) => (labels["chassis"] === undefined ? [] : [`${labels["chassis"]}/${Number(labels["slot"])}`]),
-    has: (row) => [
-      ...(row.evacuating ? ["evacuation"] : []),
-      ...(!row.vacated && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),
-      ...routingKeys(row),
-    ],
-  },
-  due: dueOf,
-};
+export const agents: Table<AgentRow, "standing" | "contact" | "silent" | "generation" | "managed" | "bay" | "has" | "promoted"> =
+  {
+    name: "agent",
+    indexes: {
+      standing: (row) => [standingOf(row)],
+      contact: ifActive((row) => row.contact),
+      silent: (row) => (isJudged(row) && (row.contact === "suspected" || row.contact === "lost") ? [row.contact] : []),
+      generation: ifActive((row) => String(reportedIn(row))),
+      managed: managedKeys,
+      bay: ({ profile: { labels } }) =>
+        labels["chassis"] === undefined ? [] : [`${labels["chassis"]}/${Number(labels["slot"])}`],
+      promoted: (row) =>
+        standingOf(row) === "active" ? [...new Set(row.report?.state.promotions?.map(({ volume }) => volume))] : [],
+      has: (row) => [
+        ...(row.evacuating ? ["evacuation"] : []),
+        ...(!row.vacated && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),
+        ...routingKeys(row),
+      ],
+    },
+    due: dueOf,
+  };
 
 const restoredDuty = { "on-duty": "on-duty", drained: "draining", gone: "shutting-down" } as const;
 const contactAfter = { AgentSuspected: "suspected", AgentLost: "lost", AgentReturned: "reachable" } as const;

@@ -162,6 +162,7 @@ export const apiPaths = {
     move: (id: string) => `/v1/placements/${encode(id)}/move`,
     volumes: "/v1/volumes",
     promoteVolume: (id: string) => `/v1/volumes/${encode(id)}/promote`,
+    chooseVolumeNode: (id: string) => `/v1/volumes/${encode(id)}/choose`,
     deleteVolume: (id: string) => `/v1/volumes/${encode(id)}`,
   },
   pools: {

@@ -51,6 +51,8 @@ export interface FleetFacts {
   readonly seen: ReadonlyMap<string, Observation>;
   /** When this member began to lead, Unix milliseconds: what rows say of silence may be of before a restart of everything. */
   readonly leadingSince: number;
+  /** Since when this member has known a leader, but for elections. `heal_after` counts from here. Default: `leadingSince`. */
+  readonly steadySince?: number;
 }
 
 interface Subject {
@@ -117,7 +119,10 @@ export function planNodes(
   const others = named.filter((name) => world.get(members, name) === undefined).toSorted();
   const withMembers = names === "all" || others.length < named.length;
   const nodes = withMembers ? [...world.all(members)].toSorted((a, b) => (a.id < b.id ? -1 : 1)) : [];
-  const healed = settings.healAfterMs === null ? null : nextToHeal(facts, nodes, settings.healAfterMs, now);
+  const healed =
+    settings.healAfterMs === null
+      ? null
+      : nextToHeal({ world, leadingSince: facts.steadySince ?? facts.leadingSince }, nodes, settings.healAfterMs, now);
   const planner = new Planner(facts, settings, now, healed);
   return [...nodes.map(({ id }) => id), ...others].map((name) => planner.plan(name));
 }
@@ -140,6 +145,7 @@ class Planner {
   readonly #now: number;
   readonly #healed: string | null;
   readonly #leadingSince: number;
+  readonly #steadySince: number;
   readonly #pace: number;
   readonly #windowMs: number;
   /** Machines in each zone, those included that are wanted in this plan. */
@@ -148,11 +154,17 @@ class Planner {
   /** Of the node that is being planned for. */
   #nextAt = Infinity;
 
-  constructor({ world, seen, leadingSince }: FleetFacts, settings: FleetSettings, now: number, healed: string | null) {
+  constructor(
+    { world, seen, leadingSince, steadySince = leadingSince }: FleetFacts,
+    settings: FleetSettings,
+    now: number,
+    healed: string | null,
+  ) {
     this.#world = world;
     this.#guards = new Guards(world);
     this.#seen = seen;
     this.#leadingSince = leadingSince;
+    this.#steadySince = steadySince;
     this.#settings = settings;
     this.#now = now;
     this.#healed = healed;
@@ -169,7 +181,7 @@ class Planner {
     const [node, row] = [this.#world.get(members, name), this.#world.get(instances, name)?.row];
     const { healAfterMs } = this.#settings;
     if (healAfterMs !== null && node?.row.contact === "lost")
-      this.#reached(lostSince(node, row, this.#leadingSince) + healAfterMs);
+      this.#reached(lostSince(node, row, this.#steadySince) + healAfterMs);
     const act = node === undefined ? this.#ofAgent(name, row) : this.#ofNode(node, row);
     return { node: name, act, nextAt: this.#nextAt };
   }
@@ -212,7 +224,7 @@ class Planner {
   #healAgent(row: InstanceRow): Act | null {
     const [agent, { healAfterMs }] = [this.#world.get(agents, row.node), this.#settings];
     if (healAfterMs === null || agent?.row.contact !== "lost" || !isStaying(agent.row)) return null;
-    return this.#reached(lostSince(agent, row, this.#leadingSince) + healAfterMs) ? this.#heal(row) : null;
+    return this.#reached(lostSince(agent, row, this.#steadySince) + healAfterMs) ? this.#heal(row) : null;
   }
 
   #heal({ node, attempt }: InstanceRow): Act | null {

@@ -7,7 +7,7 @@ export const isMachineDrain = (reason: string): boolean => /^(?:[a-z]+ of machin
 
 /** Why a restore leaves this drained node as it is, or null. The tables are given by name, because they build on nodes. */
 export function drainObstacle(world: World | undefined, node: string, isWantedOnDuty: boolean): string | null {
-  const then = `afterwards: aether node ${isWantedOnDuty ? "undrain" : "drain"} ${node}`;
+  const then = isWantedOnDuty ? `afterwards: aether node undrain ${node}` : `afterwards: aether node drain ${node}`;
   const part = world?.get<{ readonly reboot: string; readonly state: string }>("node-reboot", node)?.row;
   if (part !== undefined && ["draining", "rebooting", "booted"].includes(part.state))
     return `reboot ${part.reboot} has it drained; ${then}`;

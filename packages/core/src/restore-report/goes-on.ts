@@ -41,7 +41,7 @@ export function workThatGoesOn(world: World): readonly LooseEnd[] {
         row.wanted === "deleted" && { what: `volume ${id} is being deleted`, command: `aether volume restore ${id}` },
     ),
     ...each(reboots, ({ id, row }) => {
-      const command = `aether reboot ${row.stopped === null ? "cancel" : "show"} ${id}`;
+      const command = row.stopped === null ? `aether reboot cancel ${id}` : `aether reboot show ${id}`;
       return row.ended === null && { what: `reboot ${id} goes on`, command };
     }),
     ...each(

@@ -4,6 +4,7 @@ import { entrances } from "../entrance/state.ts";
 import { defineNoun } from "../kernel/noun.ts";
 import { instanceChecks } from "./checks.ts";
 import { ReportRouting } from "./commands.ts";
+import { routesUnserved } from "./conditions.ts";
 import { routingRules } from "./decide.ts";
 import { routingEvents, RoutingSet } from "./events.ts";
 import { level6RouteKeys } from "./features.ts";
@@ -17,6 +18,7 @@ export const routing = defineNoun({
   commands: routingRules,
   evolve: evolveRouting,
   routes: [routingRoutes],
+  conditions: [routesUnserved],
   view: {
     to: { agentsIn: entrances.name },
     needs: (row) => (level6RouteKeys(row.routing).length > 0 ? 6 : RoutingSet.level),

@@ -1,4 +1,5 @@
 /** What can be wrong with workloads and volumes. */
+import { agents } from "../agent/state.ts";
 import type { Condition } from "../kernel/condition.ts";
 import type { World } from "../kernel/world.ts";
 import { isActive, isUnready, placements, workloadOf, type Placement } from "../placement/state.ts";
@@ -7,6 +8,7 @@ import { wantsInstances, workloads, type WorkloadRow } from "../workload/state.t
 import { presenceOf } from "./eligibility.ts";
 import { isReady } from "./instances.ts";
 import { promotionRefusal } from "./replicas.ts";
+import { choiceCommand, rivalOf, rivalText } from "./rival.ts";
 import { showInstance, summaryOf } from "./show.ts";
 
 const wokenBy = {
@@ -126,16 +128,26 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
   },
 ];
 
+const volumesAt = (world: World, node: string): readonly string[] => [
+  ...world.by(volumes, "node", node).map(({ id }) => id),
+  ...(world.get(agents, node)?.row.report?.state.promotions ?? []).map(({ volume }) => volume),
+];
+
 export const volumeWaits: Condition<VolumeRow> = {
   name: "volume-waits",
-  about: "a volume's node is off, and a person must decide whether its replica takes over",
+  about: "a person must decide which node goes on with a volume: its own is off, or a recovery has left two",
   severity: "critical",
   forMs: 10_000,
-  wokenBy: Object.fromEntries(
-    ["fence", "agent"].map((noun) => [noun, (world: World, node: string) => world.by(volumes, "node", node).map(({ id }) => id)]),
-  ),
+  wokenBy: { fence: volumesAt, agent: volumesAt },
   check(row, id, world) {
     const volume = world.get(volumes, id);
+    const rival = volume && rivalOf(world, volume);
+    if (volume !== undefined && rival !== undefined)
+      return {
+        summary: rivalText(volume, rival),
+        next: { when: "to go on there", command: choiceCommand(id, rival) },
+        needsPerson: true,
+      };
     if (volume === undefined || row.replica === null || row.promotion !== null || promotionRefusal(world, volume) !== null)
       return null;
     return {

@@ -7,6 +7,7 @@ import type { World } from "../kernel/world.ts";
 import { cutOffChooser, isChoiceOutdated } from "../placement/cut-off.ts";
 import { PlacementRestartOrdered, PlacementRetired, PlacementStopOrdered, type StopReason } from "../placement/events.ts";
 import { isActive, isServing, placements, type Placement } from "../placement/state.ts";
+import { isInherited } from "../cluster/state.ts";
 import { mustStopForRestore } from "../volume-job/state.ts";
 import { volumes, volumesOf } from "../volume/state.ts";
 import { hasCheck } from "../workload-spec/checks.ts";
@@ -17,6 +18,7 @@ import { candidateOf, mismatch, presenceOf } from "./eligibility.ts";
 import { instancesOf, isReady, type Instance, type Workload } from "./instances.ts";
 import { accountOf, charged, quotaExcess } from "./ledger.ts";
 import { ownerOf } from "./owned.ts";
+import { rivalOf } from "./rival.ts";
 import { advanceRun } from "./runs.ts";
 import { vacancyOf, type Obstacle, type Vacancy } from "./vacancy.ts";
 
@@ -123,6 +125,13 @@ class Planner {
     this.#serving = instances.filter(({ inSpec, active }) => inSpec && active.some((each) => isReady(world, each))).length;
   }
 
+  /** A recovery can bring back a placement from before its volume went elsewhere. */
+  #mayHaveStaleData({ row }: Placement, slot: string): boolean {
+    const [world, { id, row: workload }] = [this.#world, this.#workload];
+    const data = isInherited(world, row.placed.index) ? volumesOf(world, id, slot, workload.spec.template.volumes) : [];
+    return data.some((volume) => rivalOf(world, volume) !== undefined);
+  }
+
   steer(instance: Instance): void {
     const [current, ...older] = instance.active;
     if (!instance.inSpec || !wantsInstances(this.#workload.row))
@@ -131,6 +140,7 @@ class Planner {
       current?.row.exclusive === true ? stemsOf(this.#workload.id, instance.slot, this.#workload.row.spec.template.volumes) : [];
     if (current !== undefined && stems.some((stem) => mustStopForRestore(this.#world, stem)))
       return this.#stop(current, "updated");
+    if (current !== undefined && this.#mayHaveStaleData(current, instance.slot)) return this.#stop(current, "replaced");
     // A move has failed. The instance has not finished, because its old placement still runs.
     if (current !== undefined && instance.finished !== undefined) this.events.push(PlacementRetired.of(instance.finished.id, {}));
     if (current === undefined || presenceOf(this.#world, current.row) !== "present") return this.#open(instance);

@@ -14,6 +14,7 @@ import type { Replication, WorkloadSpec } from "../workload-spec/spec.ts";
 import { wantsInstances, workloads } from "../workload/state.ts";
 import { candidateOf, ineligibility, mismatch } from "./eligibility.ts";
 import { isReady } from "./instances.ts";
+import { choiceCommand, rivalOf, rivalText } from "./rival.ts";
 
 /** A lost replica is replaced when a copy is overdue by so much. */
 const overdueMs = 600_000;
@@ -52,8 +53,10 @@ export function answers(world: World, node: string, incarnation?: number): boole
 }
 
 /** Why the replica cannot become the primary now, or null. */
-export function promotionRefusal(world: World, { id, row: { node, replica, wanted } }: Volume): Rejection | null {
+export function promotionRefusal(world: World, volume: Volume): Rejection | null {
+  const [{ id }, { node, replica, wanted }, rival] = [volume, volume.row, rivalOf(world, volume)];
   const show = `see: aether volume show ${id}`;
+  if (rival !== undefined) return reject("conflict", rivalText(volume, rival), `first: ${choiceCommand(id, rival)}`);
   if (wanted === "deleted") return reject("conflict", `volume ${id} is being deleted`, show);
   if (replica === null || replica.copy === null) return reject("conflict", `volume ${id} has no replica with a copy`, show);
   if (!answers(world, replica.node, replica.incarnation))

@@ -6,7 +6,7 @@ import { readers, route, routeGroup } from "../kernel/route.ts";
 import { sees } from "../kernel/tenancy.ts";
 import { MovePlacement } from "../placement/commands.ts";
 import { placements } from "../placement/state.ts";
-import { DeleteVolume, PromoteVolume } from "../volume/commands.ts";
+import { ChooseVolumeNode, DeleteVolume, PromoteVolume } from "../volume/commands.ts";
 import { volumes } from "../volume/state.ts";
 import { Resources, WorkloadSpec } from "../workload-spec/spec.ts";
 import * as commands from "../workload/commands.ts";
@@ -170,6 +170,14 @@ export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.",
     params: { id: Schema.String },
     payload: Schema.Struct({ maxLossMs: Count }),
     command: (_world, request) => PromoteVolume.unparsed(request.params.id, request.payload),
+  }),
+  chooseVolumeNode: route({
+    ...write,
+    path: "/v1/volumes/{id}/choose",
+    summary: "Say which node has a volume's data, where a recovery has left two",
+    params: { id: Schema.String },
+    payload: Schema.Struct({ node: Schema.String }),
+    command: (_world, request) => ChooseVolumeNode.unparsed(request.params.id, request.payload),
   }),
   deleteVolume: route({
     ...write,

@@ -137,6 +137,8 @@ export const VolumeShown = named(
     promoted: Schema.NullOr(Schema.Struct({ from: Text, at: Count, lossMs: Count })),
     leftovers: Schema.Array(Schema.Struct({ node: Text, folders: Schema.NullOr(Schema.Array(Text)) })),
     location: Schema.optionalKey(Text),
+    /** A node that may have newer data than `node`, after a recovery. */
+    rival: Schema.optionalKey(Text),
     /** Its writer, and the placements that read it. */
     workload: Schema.optionalKey(Text),
     readers: Schema.optionalKey(Schema.Array(Text)),

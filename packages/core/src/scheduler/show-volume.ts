@@ -1,12 +1,14 @@
 import type { World } from "../kernel/world.ts";
 import { writerOf, type Volume } from "../volume/state.ts";
 import { lossOf, promotionRefusal, replicationOf, userOfVolume } from "./replicas.ts";
+import { rivalOf } from "./rival.ts";
 import type { VolumeShown } from "./shapes.ts";
 import { readersOf } from "./volume-claims.ts";
 
 export function showVolume(world: World, volume: Volume, now: number): VolumeShown {
   const { id, row } = volume;
   const { node, driver, sizeBytes, tenant, wanted, replica, promoted, leftovers } = row;
+  const rival = rivalOf(world, volume);
   const declared = replicationOf(world, id);
   const replication = {
     everyMs: declared?.everyMs ?? null,
@@ -31,6 +33,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     promoted: promoted?.lossMs == null ? null : { from: promoted.from, at: promoted.at, lossMs: promoted.lossMs },
     leftovers,
     ...(row.location !== undefined && { location: row.location }),
+    ...(rival && { rival: rival.node }),
     workload: writerOf(volume),
     readers: readersOf(world, volume).map((each) => each.id),
   };

@@ -14,6 +14,7 @@ import { candidateOf, ineligibility, presenceOf } from "./eligibility.ts";
 import { homeOf, isProvenFor } from "./home.ts";
 import { isExclusive, type Instance, type Workload } from "./instances.ts";
 import { answers, replicaAdvice } from "./replicas.ts";
+import { choiceCommand, rivalOf, rivalText } from "./rival.ts";
 import { claimObstacle } from "./volume-claims.ts";
 
 export interface Vacancy {
@@ -118,6 +119,8 @@ function volumeObstacle(
   const { id } = volume;
   const { node, driver, promotion, replica } = volume.row;
   if (isShared(driver)) return null;
+  const rival = rivalOf(world, volume);
+  if (rival !== undefined) return `${rivalText(volume, rival)}; to go on there: ${choiceCommand(id, rival)}`;
   if (promotion !== null) return `the replica of ${id} is being promoted on ${replica?.node}`;
   const candidate = candidateOf(world, node);
   const why = candidate === undefined ? "gone" : ineligibility(candidate, spec.constraints);

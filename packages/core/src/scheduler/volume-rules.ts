@@ -2,6 +2,7 @@
 import { isBidAnswer } from "../bid/answer.ts";
 import { noReservation, plus } from "../bid/protocol.ts";
 import { scoreOf } from "../bid/score.ts";
+import { isInherited } from "../cluster/state.ts";
 import { isSettled } from "../generation/state.ts";
 import { isSameJson } from "../kernel/canonical-json.ts";
 import { reject, type Decision, type Rejection } from "../kernel/command.ts";
@@ -29,6 +30,7 @@ import {
   specOfVolume,
   userOfVolume,
 } from "./replicas.ts";
+import { rivalOf } from "./rival.ts";
 import { readerRefusal } from "./volume-claims.ts";
 
 const nothing: Decision = { events: [] };
@@ -64,6 +66,10 @@ export const volumeRules = [
       `see: aether volume show ${id}`,
     );
   }),
+  commands.ChooseVolumeNode.decidedBy((world, { id, node }) => {
+    const volume = world.get(volumes, id);
+    return volume === undefined ? noVolume(id) : choice(world, volume, node);
+  }),
   commands.ReportVolume.decidedBy((world, { id, state }, { actor }) => {
     const volume = world.get(volumes, id);
     if (volume === undefined || !viewersOf(volume.row).includes(actor.name)) return nothing;
@@ -81,7 +87,9 @@ export const volumeRules = [
   commands.AssignReplica.decidedBy((world, { id, bids }) => {
     const [volume, spec] = [world.get(volumes, id), specOfVolume(world, id)];
     if (volume?.row.wanted !== "kept" || volume.row.replica !== null || spec === undefined) return nothing;
-    return replicationOf(world, id) === undefined ? nothing : assignment(world, volume, spec, bids);
+    return replicationOf(world, id) === undefined || rivalOf(world, volume) !== undefined
+      ? nothing
+      : assignment(world, volume, spec, bids);
   }),
   commands.RecordVolumeCopy.decidedBy((world, { id, index, outcome }) => {
     const volume = world.get(volumes, id);
@@ -110,6 +118,24 @@ function reclaim(world: World, { id, row }: Volume, node: string, epoch: Epoch):
   const stops =
     user?.row.stop === null && user.row.node !== node ? [PlacementStopOrdered.of(user.id, { reason: "replaced" })] : [];
   return { events: [events.VolumeReclaimed.of(id, { node, epoch }), ...stops] };
+}
+
+function choice(world: World, volume: Volume, node: string): Decision {
+  const [{ id, row }, rival] = [volume, rivalOf(world, volume)];
+  const hint = `see: aether volume show ${id}`;
+  if (rival === undefined) return node === row.node ? nothing : reject("conflict", `only ${row.node} has volume ${id}`, hint);
+  if (node !== row.node && node !== rival.node)
+    return reject("invalid", `the data of ${id} is on ${row.node} or on ${rival.node}, and not on ${node}`, hint);
+  const user = userOfVolume(world, id);
+  const mustStop = user?.row.stop === null && (user.row.node !== node || isInherited(world, user.row.placed.index));
+  return {
+    events: [
+      ...(row.replica === null ? [] : [events.VolumeReplicaDropped.of(id, { unwanted: false })]),
+      // The rival holds it for a moment also if it loses: as a former primary it sets its data aside, and forgets its note.
+      ...[...new Set([rival.node, node])].map((holder) => events.VolumeReclaimed.of(id, { node: holder, epoch: rival.epoch })),
+      ...(mustStop ? [PlacementStopOrdered.of(user.id, { reason: "replaced" })] : []),
+    ],
+  };
 }
 
 function holderEvents({ id, row }: Volume, node: string, { leftovers, unpacked }: commands.HolderReport): readonly DomainEvent[] {

@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { Stamp } from "../agent/events.ts";
 import { defineCommand } from "../kernel/define.ts";
-import { Index, text } from "../kernel/fields.ts";
+import { Index, NodeName, text } from "../kernel/fields.ts";
 import { Copy, Fault, Folders, PromotionEpoch } from "./events.ts";
 
 const Failed = Schema.Struct({ fault: Fault });
@@ -38,6 +38,14 @@ export const PromoteVolume = defineCommand({
   tenants: "own",
   id: text(128),
   fields: { maxLossMs: Index },
+});
+
+/** Ends the doubt after a recovery. Only an operator of the cluster may: the other node's data may have been another tenant's. */
+export const ChooseVolumeNode = defineCommand({
+  type: "ChooseVolumeNode",
+  roles: ["operator"],
+  id: text(128),
+  fields: { node: NodeName },
 });
 
 const member = { roles: ["member"], id: text(128) } as const;

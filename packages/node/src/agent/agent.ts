@@ -122,7 +122,7 @@ export class Agent {
     const { identity, view } = this.#stored;
     if (this.#uplink.member === null || compareEpochs(view.epoch, this.#sessionEpoch) < 0) return;
     if (this.#pause !== null) return void (this.#pause.isDue = true);
-    const { running = [], states = {}, watchdog } = this.#p.work?.observe() ?? {};
+    const { running = [], states = {}, watchdog, promotions = [] } = this.#p.work?.observe() ?? {};
     if (running.length >= crowd) this.#pauseReports(running.length / 2);
     const isInView = (thing: string): boolean => Object.hasOwn(view.things, thing);
     const ofView = Object.fromEntries(Object.entries(states).filter(([thing]) => isInView(thing)));
@@ -138,6 +138,7 @@ export class Agent {
       ...(isPartial ? { partial: true } : {}),
       ...(watchdog && { watchdog }),
       ...(this.#level >= 6 && warnings.length > 0 && { warnings }),
+      ...(this.#level >= 6 && promotions.length > 0 && { promotions }),
     };
     const frame = this.#receipts.next(view.epoch, { ...ofView, [`agent/${identity.name}`]: own });
     if (frame !== null) this.#uplink.send(frame);

@@ -27,7 +27,7 @@ import type { FetchSecrets } from "./resources/fetch-secrets.ts";
 import { TaskSecrets } from "./resources/task-secrets.ts";
 import { TaskStore } from "./resources/task-store.ts";
 import { execInVolume } from "./resources/volume-exec.ts";
-import { lostPromotions } from "./runtime/disks/promotion-note.ts";
+import { lostPromotions, notedPromotions } from "./runtime/disks/promotion-note.ts";
 import { Runtimes } from "./runtime/list.ts";
 import { fillCommand } from "./runtime/references.ts";
 import type { ExecRequest, Execution } from "./runtime/runtime.ts";
@@ -81,6 +81,7 @@ export class NodeWork implements Work {
   #view = emptyView;
   #volumes: ReadonlyMap<string, VolumeOrder> = new Map();
   #lostPromotions = {};
+  #promotions: ReturnType<typeof notedPromotions> = [];
   #replicator: Replicator | undefined;
   #loading: Promise<void> | undefined;
   #change: NodeJS.Immediate | undefined;
@@ -177,7 +178,7 @@ export class NodeWork implements Work {
   }
 
   observe(): ReturnType<Work["observe"]> {
-    const seen = { ...this.#supervisor.observe(), ...this.#deadman.report };
+    const seen = { ...this.#supervisor.observe(), ...this.#deadman.report, promotions: this.#promotions };
     return { ...seen, states: { ...this.#lostPromotions, ...this.#replicator?.states, ...this.#jobs.states, ...seen.states } };
   }
 
@@ -241,6 +242,7 @@ export class NodeWork implements Work {
 
   #replicate({ view, settled }: Orders): void {
     this.#lostPromotions = settled ? {} : lostPromotions(this.#o.folder.path, volumesOf(view));
+    this.#promotions = view.epoch.generation > 1 ? notedPromotions(this.#o.folder.path, volumesOf(view)) : [];
     this.#volumes = settled && !this.#isClosed ? volumesOf(view) : new Map();
     this.#replicator?.obey(this.#volumes);
     if ([...this.#volumes.values()].every(({ holders }) => holders === undefined)) return;

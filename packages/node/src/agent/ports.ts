@@ -50,7 +50,7 @@ export interface Orders {
 export interface Work {
   obey(orders: Orders): void;
   /** Things ("noun/id") that run or are being started, and the newest state of each thing that has receipts. */
-  observe(): Pick<Report, "watchdog"> & {
+  observe(): Pick<Report, "watchdog" | "promotions"> & {
     readonly running: readonly string[];
     readonly states: Readonly<Record<string, unknown>>;
   };

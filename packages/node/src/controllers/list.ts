@@ -13,6 +13,7 @@ import { instanceController, type CloudPort } from "../fleet/controller.ts";
 import type { Gateway } from "../gateway/gateway.ts";
 import { returnController } from "../release/own-disruption.ts";
 import { replicationController, type ReplicationPorts } from "../replication/controller.ts";
+import { watchSteadiness } from "../runner/outage.ts";
 import { fromPure, type NodeController } from "../runner/controller.ts";
 import { Runner, type RunnerParts } from "../runner/runner.ts";
 import { volumeJobController } from "../volume-jobs/controller.ts";
@@ -62,7 +63,7 @@ export function startControllers(ports: ControllerPorts): Runner {
   const p = { ...ports, store: ports.member.store, now: () => ports.timers.now() };
   const controllers: readonly NodeController[] = [
     ...leaderControllers(p),
-    instanceController(p),
+    instanceController({ ...p, steadyMs: watchSteadiness(p.store, p.now) }),
     ...backupControllers(p.backups),
     refusalController(p),
     returnController(p),

@@ -35,6 +35,8 @@ export interface InstanceControllerParts {
   /** Cluster time. */
   readonly clock: { readonly now: () => number };
   readonly log: Log;
+  /** For how long this member has known a leader, but for elections. */
+  readonly steadyMs?: () => number;
 }
 
 const caughtUpMs = 2_000;
@@ -96,7 +98,8 @@ class InstanceReconciler implements Reconciler {
     }
     if (!isActive()) return cloud.close();
     const caughtUp = async (): Promise<boolean> => typeof (await gateway.barrier(caughtUpMs)) === "number";
-    this.#connected = { cloud, executor: new FleetExecutor({ ...this.#context, cluster, cloud, caughtUp, log, now }) };
+    const steadyMs = this.#p.steadyMs?.() ?? 0;
+    this.#connected = { cloud, executor: new FleetExecutor({ ...this.#context, cluster, cloud, caughtUp, log, now, steadyMs }) };
     for (const { area, tag } of conditionsOf(world).troubles)
       if (tag === "Credentials") await submit(ResolveInstanceCondition.of(cluster.name, { area }));
   }

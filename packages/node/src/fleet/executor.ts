@@ -49,6 +49,8 @@ export interface ExecutorParts extends ControllerContext {
   readonly log: Log;
   /** Cluster time. */
   readonly now: () => number;
+  /** For how long this member has known a leader, but for elections. */
+  readonly steadyMs?: number;
 }
 
 /** The nouns whose ids are names of nodes that may have an instance. */
@@ -85,7 +87,12 @@ export class FleetExecutor {
   async pass(wakeup: Wakeup): Promise<void> {
     const { world, cloud, wakeIn } = this.#p;
     const now = this.#p.now();
-    const facts = { world, seen: this.#seen, leadingSince: this.#leadingSince };
+    const facts = {
+      world,
+      seen: this.#seen,
+      leadingSince: this.#leadingSince,
+      steadySince: this.#leadingSince - (this.#p.steadyMs ?? 0),
+    };
     const plans = planNodes(facts, cloud.settings, now, wakeup.sweep || !this.#swept ? "all" : this.#namesOf(wakeup, now));
     const commands = plans.flatMap(({ node, act }) =>
       act?.do === "say" && !this.#running.has(node) ? [this.#withSpec(act.command)] : [],

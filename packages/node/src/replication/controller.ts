@@ -8,6 +8,7 @@ import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
 import type { World } from "@aether/core/kernel/world";
 import { placements } from "@aether/core/placement/state";
 import { answers, lossOf, replicationOf, reviewReplica, specOfVolume, userOfVolume } from "@aether/core/scheduler/replicas";
+import { rivalOf } from "@aether/core/scheduler/rival";
 import { AssignReplica, RecordVolumeCopy, ReviewReplica } from "@aether/core/volume/commands";
 import { volumes, type Volume } from "@aether/core/volume/state";
 import { needsIn } from "@aether/core/secret/needs";
@@ -88,6 +89,8 @@ class Replicas implements Reconciler {
     const last = this.#watched.get(volume.id);
     const notBefore = last?.index === index ? last.notBefore : 0;
     if (!used || promotion !== null || !answers(this.#world, node)) return Infinity;
+    // A rival that became the replica would set the newer data aside.
+    if (rivalOf(this.#world, volume) !== undefined) return Infinity;
     if (replica === null) return notBefore;
     if (!answers(this.#world, replica.node, replica.incarnation)) return Infinity;
     if (replica.copy === null) return notBefore;

@@ -1,5 +1,6 @@
 /** What becomes of an instance with a volume when its node dies or drains. */
 import { agents } from "@aether/core/agent/state";
+import { ClusterRecovered } from "@aether/core/cluster/events";
 import { GenerationBegun, GenerationSettled } from "@aether/core/generation/events";
 import { currentGeneration, generationId } from "@aether/core/generation/state";
 import { placements } from "@aether/core/placement/state";
@@ -139,6 +140,52 @@ it("after a recovery from before a promotion, the promoted node has the volume",
   m.apply([GenerationSettled.of(generationId, { abandoned: 0 })]);
   await m.pass(2_000);
   expect(m.where("db")).toEqual(["a2 running"]);
+});
+
+/** The records are from before a3 joined and took the volume over. */
+async function recoveredWithRival(): Promise<Market> {
+  const m = await running(replicated());
+  m.join("a3");
+  const clusterId = "cd".repeat(16);
+  const recovery = {
+    from: "n1",
+    oldClusterId: "ab".repeat(16),
+    clusterId,
+    member: 4,
+    upTo: m.world.index,
+    chain: "0".repeat(64),
+  };
+  m.apply([ClusterRecovered.of("home", recovery)]);
+  m.apply([GenerationBegun.of(generationId, { generation: 2, clusterId })]);
+  m.reportAgent("a3", { promotions: [{ volume: id, generation: 1, index: 900 }] });
+  m.apply([GenerationSettled.of(generationId, { abandoned: 0 })]);
+  await m.pass(30_000);
+  return m;
+}
+
+it.each([
+  ["a3", "a1"],
+  ["a1", "a3"],
+])(
+  "after a recovery that does not know the promoted node, the instance waits until a person chooses %s",
+  async (chosen, other) => {
+    const m = await recoveredWithRival();
+    expect([m.where("db").join(), shown(m).rival]).toEqual([expect.not.stringContaining("running"), "a3"]);
+    expect(m.why("db")?.join()).toContain("aether volume choose db.0.data a3");
+    expect(() => m.must("ChooseVolumeNode", id, { node: "a2" })).toThrow("on a1 or on a3");
+    await m.order("ChooseVolumeNode", id, { node: chosen });
+    await m.pass(30_000);
+    expect([m.where("db"), shown(m).rival]).toEqual([[`${chosen} running`], undefined]);
+    expect(shown(m).leftovers).toContainEqual({ node: other, folders: null });
+  },
+);
+
+it("a note asks nobody if the primary has a later one, or if there was no recovery", async () => {
+  const note = (index: number) => ({ promotions: [{ volume: id, generation: 1, index }] });
+  const [recovered, plainOne] = [await recoveredWithRival(), await running(plain)];
+  recovered.reportAgent("a1", note(901));
+  plainOne.reportAgent("a2", note(900));
+  expect([shown(recovered).rival, shown(plainOne).rival]).toEqual([undefined, undefined]);
 });
 
 it("while the primary is dead, neither a new spec nor a shutdown takes the replica", async () => {

@@ -1,4 +1,5 @@
 import type { Role } from "@aether/raft/types";
+import type { EventStore } from "@aether/store/types";
 
 /** A leader excuses no more silence than this. */
 export const graceMsMax = 60_000;
@@ -24,4 +25,22 @@ export class Outage {
     this.#since = null;
     return Math.min(graceMsMax, ms);
   }
+}
+
+/** A longer time without a leader is no mere election. */
+const electionMsMax = 10_000;
+
+/**
+ * Gives for how long this member has known a leader, but for elections. What rows say of silence was watched by somebody all that time,
+ * so a new leader need not wait for it again. `now` is monotonic.
+ */
+export function watchSteadiness(store: Pick<EventStore, "role" | "onRoleChanged">, now: () => number): () => number {
+  let steadySince = now();
+  let lostAt: number | null = store.role.leader === 0 ? -Infinity : null;
+  store.onRoleChanged(() => {
+    if (store.role.leader === 0) return void (lostAt ??= now());
+    if (lostAt !== null && now() - lostAt > electionMsMax) steadySince = now();
+    lostAt = null;
+  });
+  return () => (lostAt === null ? now() - steadySince : 0);
 }

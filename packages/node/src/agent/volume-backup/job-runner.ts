@@ -13,6 +13,7 @@ import { locateVolume } from "../resources/volumes.ts";
 import type { FetchSecrets } from "../resources/fetch-secrets.ts";
 import { claimEpoch, refuseOlder } from "../runtime/disks/epoch-mark.ts";
 import { replicaFolder, volumeFolder } from "../runtime/disks/folder.ts";
+import { notePromotion } from "../runtime/disks/promotion-note.ts";
 import { makeRunFolder, runPath } from "../runtime/launcher.ts";
 import { removeTree } from "../runtime/remove-tree.ts";
 import type { DiskDriver, Task } from "../runtime/runtime.ts";
@@ -185,6 +186,8 @@ export class JobRunner {
     const { swap } = this.#order;
     const { place, files } = await this.#locate();
     await claimEpoch(place, swap, files);
+    if (this.#order.task.kind === "restore" && !isShared(this.#order.driver))
+      await notePromotion(this.#p.folder.path, this.#order.volume, swap);
     signal.throwIfAborted();
   }
 

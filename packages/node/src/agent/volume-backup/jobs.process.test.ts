@@ -14,6 +14,7 @@ import { AgentFolder } from "../folder.ts";
 import type { AgentDisk } from "../host.ts";
 import { claimEpoch } from "../runtime/disks/epoch-mark.ts";
 import { folderDriver } from "../runtime/disks/folder.ts";
+import { notedPromotions } from "../runtime/disks/promotion-note.ts";
 import { imageIn, Qcow2Driver } from "../runtime/disks/qcow2.ts";
 import { SharedDriver } from "../runtime/disks/shared-folder.ts";
 import { execute } from "../runtime/execution.ts";
@@ -155,6 +156,7 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     node.isRunning = false;
     node.change({});
     expect([await node.end(), node.read(), listing()]).toEqual([{}, "first", before]);
+    expect(notedPromotions(node.folder, new Map())).toEqual([{ volume, generation: 1, index: 5 }]);
   });
 
   it("a machine's device is read from a snapshot, and comes back as a device or as a file", async () => {

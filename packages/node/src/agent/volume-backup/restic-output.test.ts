@@ -38,5 +38,6 @@ it("a fault is one short line without secrets, and names a full disk", () => {
 it("a repository that refuses is not missing", () => {
   const asked = (cause: string) =>
     isMissing(`Fatal: unable to open config file: ${cause}\nIs there a repository at the following location?`);
-  expect(["Stat: Access Denied.", "Lstat: file does not exist"].map(asked)).toEqual([false, true]);
+  const unknownKey = "Stat: The Access Key Id you provided does not exist in our records.";
+  expect(["Stat: Access Denied.", unknownKey, "Lstat: file does not exist"].map(asked)).toEqual([false, false, true]);
 });

@@ -60,7 +60,8 @@ export function omissionIn(line: string): Omission | null {
   if (type !== "error" || during === "scan") return null;
   // restic 0.14 gives the errno, or nothing for a folder; 0.16.3 to 0.17.0 give nothing (its issue 4945); later releases give a text.
   const { Err: errno, message } = fieldsOf(error);
-  const reason = getSystemErrorMap().get(-countOf(errno))?.[1] ?? (typeof message === "string" ? message : undefined);
+  const reason =
+    getSystemErrorMap().get(-countOf(errno))?.[1] ?? (typeof message === "string" ? message.split(": ").at(-1) : undefined);
   const why = reason ?? "restic does not say why";
   // JSON has replaced the bytes of a name that is no UTF-8, so that name cannot be looked up.
   const isNamed = typeof item === "string" && item !== "" && !/[\0\uFFFD]/.test(item);
@@ -72,7 +73,15 @@ export function omissionIn(line: string): Omission | null {
   };
 }
 
+/** S3's texts for InvalidAccessKeyId and SignatureDoesNotMatch, in restic's report about the repository's first file. */
+const keysRefused =
+  /^(?:Stat\(<config\/>\) returned error|.*unable to open config file).*(?:Access Key Id you provided does not exist|signature we calculated does not match)/im;
+
+/** From 0.17 on restic tries such keys again for 15 minutes. */
+export const areKeysRefused = (errors: string): boolean => keysRefused.test(errors);
+
 const remedies: readonly (readonly [RegExp, string])[] = [
+  [keysRefused, "the server refuses `access_key` or `secret_key`"],
   [/Host key verification failed/, "the server's key is not `host_key`"],
   [/Permission denied \(/, "the server refuses the user or `ssh_key`"],
   [/no space left on device|disk quota exceeded/i, "a disk is full; make room, and try again"],
@@ -95,4 +104,4 @@ export const isLocked = (errors: string): boolean => errors.includes("repository
 
 /** restic asks "Is there a repository…" after any failure to read `config`, also that of a wrong key or a dead server. */
 export const isMissing = (errors: string): boolean =>
-  /unable to open config file: .*(?:no such file or directory|does not exist)/i.test(errors);
+  !areKeysRefused(errors) && /unable to open config file: .*(?:no such file or directory|does not exist)/i.test(errors);

@@ -10,7 +10,7 @@ import { lackOfProgram } from "../runtime/process.ts";
 import { toolEnvironment } from "../runtime/tool.ts";
 import { textIn } from "../telemetry/reading.ts";
 import { writeSparse } from "./holes.ts";
-import { faultIn, isLocked, isMissing, storedIn, type Stored } from "./restic-output.ts";
+import { areKeysRefused, faultIn, isLocked, isMissing, storedIn, type Stored } from "./restic-output.ts";
 
 export interface ResticSetting {
   readonly repository: Repository;
@@ -167,7 +167,9 @@ export class Restic {
       setTimeout(() => (child.kill("SIGKILL"), child.stderr.destroy()), killMs).unref();
     };
     child.stderr.setEncoding("utf8").on("data", (text: string) => (errors = (errors + text).slice(-errorCharsMax)));
-    if (onErrorLine) createInterface({ input: child.stderr }).on("line", onErrorLine);
+    createInterface({ input: child.stderr }).on("line", (line) =>
+      areKeysRefused(line) && !child.killed ? end() : onErrorLine?.(line),
+    );
     const written = into === undefined ? null : writeSparse(child.stdout, into);
     if (onLine) createInterface({ input: child.stdout }).on("line", onLine);
     else if (written === null)
