@@ -228,7 +228,7 @@ describe("backups of a cluster", () => {
     const connection = await connectContext(chooseContext(await readContexts(operator.home), undefined, undefined));
     const script = { isRunning: true };
     const write = (count: number) =>
-      connection.api.call("PUT", apiPaths.settings.set("app/x"), { body: { value: `script ${count}` } });
+      connection.api.call("PUT", apiPaths.settings.put("app/x"), { body: { value: `script ${count}` } });
     await write(0);
     const writing = (async () => {
       for (let count = 1; script.isRunning; count++) await write(count);

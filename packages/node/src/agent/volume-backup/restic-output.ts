@@ -75,7 +75,7 @@ export function omissionIn(line: string): Omission | null {
 
 /** S3's texts for InvalidAccessKeyId and SignatureDoesNotMatch, in restic's report about the repository's first file. */
 const keysRefused =
-  /^(?:Stat\(<config\/>\) returned error|.*unable to open config file).*(?:Access Key Id you provided does not exist|signature we calculated does not match)/im;
+  /^(?:Stat\(<config\/>\)|Fatal: unable to open config).*(?:Access Key Id you provided does not exist|signature we calculated does not)/im;
 
 /** From 0.17 on restic tries such keys again for 15 minutes. */
 export const areKeysRefused = (errors: string): boolean => keysRefused.test(errors);
