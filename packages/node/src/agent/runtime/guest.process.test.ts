@@ -15,6 +15,7 @@ const stories: Record<Story, string> = {
   exec: "commands and terminals in it see its variables, limits, files and mounts",
   stop: "it stops on its signal, and leaves only its volume",
   reload: "a container of another user reads its rewritten secret on a signal",
+  secretVariables: "a secret in a variable reaches the container and its commands, and no disk, also after a boot",
   oom: "running out of memory is told from a kill after the grace",
   killed: "a container ends with a podman that is killed, and starts again",
   unusedImages: "an exit code waits for the next agent, and an image goes an hour after its last use",
@@ -28,7 +29,7 @@ const stories: Record<Story, string> = {
 };
 
 /** Emulated, these take more than half of the time. */
-const slowest = ["oom", "killed", "unusedImages", "registry", "refusals", "vlans", "addresses"];
+const slowest = ["secretVariables", "oom", "killed", "unusedImages", "registry", "refusals", "vlans", "addresses"];
 const leftOut = process.env["AETHER_TESTS"] === "short" ? slowest : [];
 
 /** The guest's disk has no nft, so it gets this computer's. */

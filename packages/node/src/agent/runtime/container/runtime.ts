@@ -13,8 +13,8 @@ import type { Launcher } from "../launcher.ts";
 import { sendSignal } from "../processes.ts";
 import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "../runtime.ts";
 import { logName } from "../shim.ts";
-import { lastWords, obstacleOf, tolerate, toolEnvironment } from "../tool.ts";
-import { environmentOptions, removeSecrets } from "./environment.ts";
+import { lastWords, obstacleOf, runTool, tolerate, toolEnvironment } from "../tool.ts";
+import { environmentOptions, hasSecretVariables, moveBundle, removeSecrets } from "./environment.ts";
 import { Images, unusedMsMax } from "./images.ts";
 import { macAddress } from "../mac-address.ts";
 import { Networks } from "./networks.ts";
@@ -72,7 +72,8 @@ export class ContainerRuntime implements Runtime {
       ...(await environmentOptions(task, inputs, join(this.#launcher.runFolder(task), "podman.env"))),
       ...taskOptions(task, inputs),
     ];
-    const run = async () => this.#run(task, task.template.resources, [...options, await this.#images.idOf(task)]);
+    const run = async () =>
+      this.#run(task, task.template.resources, [...options, await this.#images.idOf(task)], hasSecretVariables(task));
     await run().catch(async (error: unknown) => {
       if (!(await this.#images.forgetIfGone(task))) throw error;
       await run();
@@ -141,11 +142,19 @@ export class ContainerRuntime implements Runtime {
   }
 
   /** Resolves when the container has a process. */
-  async #run(task: Place, limits: Limits, words: readonly string[]): Promise<void> {
-    this.#launcher.runFolder(task);
+  async #run(task: Place, limits: Limits, words: readonly string[], hasSecrets = false): Promise<void> {
+    const runFolder = this.#launcher.runFolder(task);
     await rm(pidFile(task), { force: true });
     const options = [`--name=${containerName(task)}`, `--pidfile=${pidFile(task)}`, ...commonOptions];
-    const command = ["podman", "run", ...options, ...limitOptions(this.#hasLimits() ? limits : null), ...words];
+    const all = [...options, ...limitOptions(this.#hasLimits() ? limits : null), ...words];
+    if (hasSecrets) {
+      await runTool("podman", ["create", ...all], { timeout: startMsMax }).catch((cause: unknown) => {
+        this.#networks.forget();
+        throw new Error(`podman cannot start a container: ${(cause as Error).message}`, { cause });
+      });
+      await moveBundle(task, join(runFolder, "bundle"));
+    }
+    const command = hasSecrets ? ["podman", "start", "--attach", containerName(task)] : ["podman", "run", ...all];
     await this.#launcher.start(task, { command, environment: toolEnvironment(), cwd: task.folder, limits: null });
     const began = performance.now();
     const waitedMs = () => performance.now() - began;

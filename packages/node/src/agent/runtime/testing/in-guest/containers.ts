@@ -98,6 +98,28 @@ export async function reload(): Promise<void> {
   await containers.remove(task);
 }
 
+export async function secretVariables(): Promise<void> {
+  const template = { KEY: "${secrets:key}", EMPTY: "${secrets:empty}" };
+  const script = 'trap "exit 7" TERM; echo "has $KEY,$EMPTY"; sleep 600 & wait';
+  const task = taskNamed("keeper", { user: "4321", command: ["sh", "-c", script], environment: template });
+  const onDisk = () =>
+    sh(`grep -rlsa planted- /var/lib/containers '${dataDir}' --exclude=output.log -D skip --exclude-dir=overlay || :`);
+  await launch(task, { ...noInputs, environment: { KEY: "planted-one", EMPTY: "" } });
+  await untilMatch(() => logOf(task), /has planted-one,\n/);
+  const shell = await containers.exec(task, noInputs, { command: ["sh", "-c", 'echo "$KEY"; cat /sys/fs/cgroup/memory.max'] });
+  shell.stdin.end();
+  assert.equal(await text(shell.stdout), `planted-one\n${32 * MiB}\n`);
+  assert.equal(onDisk(), "");
+  await containers.stop(task, 300_000);
+  assert.equal((await exitOf(task)).code, 7);
+  // As after a boot.
+  sh(`rm -r ${launcher.runFolder(task)}`);
+  await containers.start(task, { ...noInputs, environment: { KEY: "planted-two", EMPTY: "" } });
+  await untilMatch(() => logOf(task), /has planted-two,\n/);
+  await containers.remove(task);
+  assert.equal(onDisk() + sh("podman ps -aq; podman secret ls -q"), "");
+}
+
 const hungry = () => taskNamed("hungry", { command: ["sh", "-c", 'echo up; eval "$DO"'] });
 const doing = (script: string) => ({ ...noInputs, environment: { DO: script } });
 
