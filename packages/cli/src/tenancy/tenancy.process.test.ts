@@ -76,6 +76,7 @@ describe("a shared cluster", { timeout: 180_000 }, () => {
     expect(await shop("logs till")).toContain("open");
     await shop(`cp ${script} till:data/copy`);
     expect(await shop("exec till -- ls data")).toBe("copy\n");
+    if (process.getuid?.() === 0) expect(await shop("exec till -- id -un")).toBe("aether-shop\n");
     expect(await shop("workload history till")).toContain("deploy@shop");
     expect(await shop("tenant list")).toMatch(/\nshop .* 1\/1 /);
   });

@@ -146,6 +146,6 @@ const notesOf = (before: TenantShown | null, { used, quota, vlan, policy }: Tena
     ),
     used.instances > 0 && vlan !== before?.vlan ? "running instances keep their network until they are stopped and started" : [],
     policy.kinds.includes("process") && before?.policy.kinds.includes("process") !== true
-      ? "a process is not isolated: these people can reach all that is on its node"
+      ? "only an agent that runs as root confines a process; under another, these people can reach all that is on the node"
       : [],
   ].flat();

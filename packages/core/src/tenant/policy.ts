@@ -9,7 +9,7 @@ import type { Template, WorkloadSpec } from "../workload-spec/spec.ts";
 import type { Policy } from "./events.ts";
 import { noTenant, tenants } from "./state.ts";
 
-/** No processes: they are not isolated from their node. */
+/** No processes: they share their node's network, and only a root agent confines them. */
 export const defaultPolicy: Policy = { kinds: ["container", "vm"], pools: ["default"], priorityMax: 50 };
 
 export const specRefusal = (

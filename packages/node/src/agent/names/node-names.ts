@@ -9,6 +9,7 @@ import type { ServiceAddresses } from "../addresses/service-addresses.ts";
 import type { CheckPorts } from "../entrance/instance-checks.ts";
 import { addressesFile } from "../folder.ts";
 import type { AgentClock, Orders } from "../ports.ts";
+import { isConfined } from "../runtime/confinement.ts";
 import type { Launcher } from "../runtime/launcher.ts";
 import type { Task } from "../runtime/runtime.ts";
 import type { Supervisor } from "../work/supervisor.ts";
@@ -16,6 +17,8 @@ import { Directory, type Changes } from "./directory.ts";
 import { EndpointsFile } from "./endpoints-file.ts";
 import { etcHosts, lackOfHostsMount, writeHostsFile } from "./hosts-file.ts";
 import { NodeResolver, stampOf, type NodeResolverOptions } from "./node-resolver.ts";
+import { dnsPort } from "./resolv-conf.ts";
+import { filterTenants, isFilterMissing } from "./tenant-filter.ts";
 
 interface NodeNamesOptions extends Omit<NodeResolverOptions, "zone">, Pick<CheckPorts, "checkInstance"> {
   readonly clock: AgentClock;
@@ -37,6 +40,7 @@ export class NodeNames {
   #addresses: Promise<ServiceAddresses> | undefined;
   #canMountHosts: Promise<boolean> | undefined;
   #hostsStamp = "";
+  #filterFault: string | null = null;
   /** Of the agent's lease. It shows whether a leader hears the node. */
   #leaseUntil = 0;
   /** A cluster below level 6 sends none. The name `db` would lead nowhere, and hide a host of that name. */
@@ -73,6 +77,7 @@ export class NodeNames {
     this.#hostsStamp = stamp;
     for (const task of mounting) writeHostsFile(task);
     if (isStale || mounting.length > 0) await this.#resume();
+    if (this.#o.supervisor().tasks.some(isConfined) && (await isFilterMissing())) await this.#filter([]);
     await (await this.#addresses)?.check();
   }
 
@@ -100,7 +105,23 @@ export class NodeNames {
   }
 
   /** Before each start. */
-  async attach({ resolver: _resolver, hosts: _hosts, ...task }: Task): Promise<Task> {
+  async attach(task: Task): Promise<Task> {
+    const attached = await this.#attach(task);
+    if (isConfined(task)) await this.#filter([attached]);
+    return attached;
+  }
+
+  async #filter(tasks: readonly Task[]): Promise<void> {
+    const why = await filterTenants([...this.#o.supervisor().tasks, ...tasks], this.#o.dnsPort ?? dnsPort);
+    if (why !== null && why !== this.#filterFault)
+      this.#o.log.warn("tenants-not-filtered", {
+        why,
+        next: "install nftables, or a tenant's process can ask others' resolvers",
+      });
+    this.#filterFault = why;
+  }
+
+  async #attach({ resolver: _resolver, hosts: _hosts, ...task }: Task): Promise<Task> {
     this.release(task.id);
     const [resolver, { uses = [] }] = [await this.#resolver.attach(task), task.template];
     if (uses.length === 0) return { ...task, ...(resolver && { resolver }) };

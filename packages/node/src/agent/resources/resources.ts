@@ -5,7 +5,7 @@ import type { Assignment } from "@aether/core/placement/assignment";
 import type { Storage } from "@aether/core/workload-spec/storage";
 import { artifactsOf } from "@aether/core/workload-spec/artifacts";
 import type { NodeNames } from "../names/node-names.ts";
-import { accountOf, opensFolder } from "../runtime/account.ts";
+import { accountFor, opensFolder } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
 import { fillText } from "../runtime/references.ts";
 import type { Inputs, Task } from "../runtime/runtime.ts";
@@ -46,7 +46,7 @@ export class Resources {
     // A bid does not wait for a slow probe.
     const lack = await this.#s.lackOf(runtimeNameOf(assignment));
     if (lack !== null) throw new Error(lack);
-    const account = template.kind === "process" ? await accountOf(template.user) : undefined;
+    const account = await accountFor(assignment);
     const isOpen = account === undefined && (await opensFolder(template));
     const artifacts: Record<string, string> = {};
     for (const { digest } of artifactsOf(template)) artifacts[digest] = await this.#s.fetchArtifact(digest, signal);

@@ -1,7 +1,9 @@
 /** Runs the script of a copy in a volume whose instance does not run (docs/internals/streams.md#copies-at-rest). */
+import { stat } from "node:fs/promises";
 import type { VolumeAccess } from "@aether/core/access/routes";
 import type { VolumeOrder } from "@aether/core/volume/order";
 import { accountOf } from "../runtime/account.ts";
+import { isTenantUid } from "../runtime/confinement.ts";
 import { execute } from "../runtime/execution.ts";
 import type { Execution } from "../runtime/runtime.ts";
 import { systemPath } from "../runtime/shim.ts";
@@ -20,7 +22,7 @@ user=\${3:-$(stat -c '--reuid=%u --regid=%g --clear-groups' .)}
 shift 3
 exec setpriv $user --no-new-privs --inh-caps=-all --bounding-set=-all,+dac_override,+fowner "$@"`;
 
-/** The command begins in the volume's top folder: as the process's user, or as that folder's owner for a container. */
+/** The command begins in the volume's top folder: as the process's user, or as that folder's owner for a container or a tenant. */
 export async function execInVolume(
   { runtimes, view, node }: Pick<VolumeSources, "runtimes" | "view" | "node">,
   { id, writes, kind, user }: VolumeAccess,
@@ -37,7 +39,8 @@ export async function execInVolume(
   // Such a process can reach all of the agent's files while it runs, too, and its node may allow no namespaces.
   if (!isRoot && kind === "process") return execute({ command, environment, cwd: disk.path });
   const { uid = 0, gid = 0 } = (kind === "process" ? await accountOf(user) : undefined) ?? {};
-  const asUser = !isRoot ? "--keep-groups" : kind === "process" ? `--reuid=${uid} --regid=${gid} --clear-groups` : "";
+  const isOfOwner = kind !== "process" || isTenantUid((await stat(disk.path)).uid);
+  const asUser = !isRoot ? "--keep-groups" : isOfOwner ? "" : `--reuid=${uid} --regid=${gid} --clear-groups`;
   const namespaces = ["unshare", "--mount", "--propagation=slave", ...(isRoot ? [] : ["--map-root-user"])];
   const script = ["/bin/sh", "-ec", confined, "sh", disk.path, writes ? "rw" : "ro", asUser];
   return execute({ command: [...namespaces, ...script, ...command], environment, cwd: "/" });

@@ -4,6 +4,7 @@ import type { VolumeOrder } from "@aether/core/volume/order";
 import { isReader, isShared, volumeIdOf, type Storage } from "@aether/core/workload-spec/storage";
 import type { View } from "../ports.ts";
 import { accountOf } from "../runtime/account.ts";
+import { tenantAccountOf } from "../runtime/confinement.ts";
 import { slow } from "../runtime/disks/content.ts";
 import { childProcesses, claimEpoch, markFolder, ownThreads, refuseOlder } from "../runtime/disks/epoch-mark.ts";
 import { volumeFolder } from "../runtime/disks/folder.ts";
@@ -94,9 +95,10 @@ async function giveTo(owner: string, folder: string): Promise<void> {
 }
 
 /** What the runtime would find out itself, if it could not hang on it. */
-async function isOwned({ template }: Assignment, folder: string): Promise<boolean> {
+async function isOwned(assignment: Assignment, folder: string): Promise<boolean> {
+  const { template } = assignment;
   if (template.kind === "container")
     return (await runTool("find", [`${folder}/`, "-maxdepth", "0", "-empty"], { timeout: 30_000 }).catch(() => "")) === "";
-  const account = await accountOf(template.user);
+  const account = tenantAccountOf(assignment) ?? (await accountOf(template.user));
   return account === undefined || (await ownerOf(folder)).startsWith(`${account.uid}:`);
 }

@@ -1,9 +1,11 @@
 /** Runs a process as another user than the agent's: docs/internals/runtimes.md. */
 import { chmod, mkdir, stat } from "node:fs/promises";
 import { join } from "node:path";
+import type { Assignment } from "@aether/core/placement/assignment";
 import { quoted } from "@aether/core/text/shell-quote";
 import type { Template } from "@aether/core/workload-spec/spec";
 import { textIn } from "../telemetry/reading.ts";
+import { confinementLines, isConfined, prepareConfinement, tenantAccountOf } from "./confinement.ts";
 import { runPath } from "./launcher.ts";
 import { withReadOnlyVolumes } from "./read-only.ts";
 import { mountLines, withResolver } from "./resolver-mounts.ts";
@@ -26,11 +28,20 @@ export async function accountOf(user = process.env["AETHER_WORKLOAD_USER"] ?? ""
   return { name, uid: Number(uid), gid: Number(gid) };
 }
 
+/** The user of its process. A tenant's process that cannot be confined does not start. */
+export async function accountFor(assignment: Assignment): Promise<Account | undefined> {
+  const own = tenantAccountOf(assignment);
+  if (own === undefined) return assignment.template.kind === "process" ? accountOf(assignment.template.user) : undefined;
+  const why = await obstacleOf(trySwitch(own));
+  if (why === null) return own;
+  throw new Error(`this node cannot confine a tenant's process (${why}); use a container, or let an operator name its user`);
+}
+
 /** Why no process can run as this user, or null. */
 export const lackOfUser = (user?: string): Promise<string | null> =>
-  obstacleOf(
-    accountOf(user).then((account) => account && runTool("unshare", ["--mount", "setpriv", ...switchOptions(account), "true"])),
-  );
+  obstacleOf(accountOf(user).then((account) => account && trySwitch(account)));
+
+const trySwitch = (account: Account) => runTool("unshare", ["--mount", "setpriv", ...switchOptions(account), "true"]);
 
 /**
  * Whether a process of root gets its folder at a path that children which drop privileges can pass, as nginx's workers do. That path exists
@@ -52,8 +63,10 @@ export const volumePathOf = (task: Task, name: string): string =>
   isMounted(task, name) ? join(runPath(task), `volume-${name}`) : (task.volumes[name]?.path ?? "");
 
 /** Gives the user its folders, and makes their mount points. chown follows no link, and changes the top of a tree last. */
-export async function handOver(task: Task, { uid, gid }: Account, runFolder: string): Promise<void> {
+export async function handOver(task: Task, account: Account, runFolder: string): Promise<void> {
+  const { uid, gid } = account;
   await chmod(runFolder, 0o711);
+  if (isConfined(task)) await prepareConfinement(task, account, homeOf(task));
   for (const { folder, mountPoint, isOwned } of mountsOf(task)) {
     await mkdir(mountPoint, { recursive: true });
     if (!(isOwned ?? (await stat(folder)).uid === uid)) await runTool("chown", ["-hRP", `+${uid}:+${gid}`, "--", `${folder}/`]);
@@ -86,6 +99,7 @@ export function asAccount(task: Task, program: Program): Program {
     ...mountLines(task.resolver?.files),
     // Only the owner of a pipe or terminal can open it again, as /dev/stdout.
     `if [ -p /proc/self/fd/1 ] || [ -t 1 ]; then chown +${account.uid} /proc/self/fd/1; fi`,
+    ...(isConfined(task) ? confinementLines(task) : []),
     `exec setpriv ${[...switchOptions(account), ...capabilities].join(" ")} "$@"`,
   ];
   const asUser = [

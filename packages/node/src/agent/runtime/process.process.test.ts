@@ -1,13 +1,14 @@
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { Template } from "@aether/core/workload-spec/spec";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, onTestFinished } from "vitest";
 import { textIn } from "../telemetry/reading.ts";
-import { accountOf, lackOfUser } from "./account.ts";
+import { accountFor, accountOf, lackOfUser } from "./account.ts";
 import { Launcher } from "./launcher.ts";
 import { ProcessRuntime } from "./process.ts";
+import { remount } from "./resolver-mounts.ts";
 import type { Inputs, Task } from "./runtime.ts";
 import { dataDirOf, disposeTask, noInputs, taskOf } from "./testing/task.ts";
 
@@ -118,5 +119,53 @@ describe.skipIf(!canSwitch)(`as another user${canSwitch ? "" : " (skipped: it ne
     task = taskOf();
     expect([await accountOf("54321:54322"), await accountOf("root")]).toEqual([account, undefined]);
     expect([await lackOfUser("nobody"), await lackOfUser("no-such")]).toEqual([null, "the node has no user no-such"]);
+  });
+});
+
+describe.skipIf(!canSwitch)("a tenant's process", () => {
+  async function tenantTask(tenant: string, line: string): Promise<Task> {
+    const made = taskOf(script(line), { tenant });
+    return { ...made, account: (await accountFor(made))! };
+  }
+  const inside = async (line: string, environment = {}): Promise<string> =>
+    text((await runtime().exec(task, { ...noInputs, environment }, { command: ["sh", "-c", `exec 2>&1; ${line}`] })).stdout);
+  async function start(each: Task): Promise<number> {
+    const launcher = new Launcher(dataDirOf(each));
+    await new ProcessRuntime(launcher).prepare(each);
+    await new ProcessRuntime(launcher).start(each, noInputs);
+    await expect.poll(() => textIn(join(each.folder, "output.log")), { timeout: 30_000 }).toBe("up\n");
+    return launcher.locate(each).pid!;
+  }
+
+  it("sees no file or process of another tenant, nor the agent's folder, and shares its /tmp with its own commands", async () => {
+    const other = await tenantTask("bank", "echo theirs | tee file >/tmp/file; echo up; exec sleep 600");
+    onTestFinished(() => disposeTask(other));
+    const pid = await start(other);
+    const open = mkdtempSync("/opt/aether-test-");
+    onTestFinished(() => rmSync(open, { recursive: true }));
+    chmodSync(open, 0o755);
+    task = await tenantTask("shop", "echo own >/tmp/own; echo up; exec sleep 600");
+    rmSync(dataDirOf(task), { recursive: true });
+    task = { ...task, folder: join(open, "data/tasks", task.id) };
+    execFileSync("install", ["-d", "-m755", dataDirOf(task), task.folder]);
+    execFileSync("install", ["-m644", "/dev/null", join(dataDirOf(task), "key")]);
+    await start(task);
+    const looks = `id -un; ls /tmp; ls -A /home /root "$DATA" | grep -v ':$' | grep .; ls ~/../agent >/dev/null 2>&1 && echo passed
+      cat /proc/${pid}/root/tmp/file /proc/${pid}/cwd/file /proc/${pid}/environ 2>/dev/null; kill -0 ${pid} 2>/dev/null && echo signals`;
+    expect(await inside(looks, { DATA: dataDirOf(task) })).toBe("aether-shop\nown\n");
+    expect(await accountFor({ ...task, template: { ...task.template, user: "nobody" } })).toMatchObject({ name: "nobody" });
+  });
+
+  it("gets a file of its resolver again when the node has replaced that", async () => {
+    const etc = mkdtempSync("/opt/aether-test-");
+    onTestFinished(() => rmSync(etc, { recursive: true }));
+    task = await tenantTask("shop", "echo up; exec sleep 600");
+    const [path, source] = [join(etc, "resolv.conf"), join(dataDirOf(task), "resolv.shop.conf")];
+    execFileSync("sh", ["-ec", 'umask 022; chmod 755 "$0"; touch "$1" "$1.new"; echo own >"$2"', etc, path, source]);
+    task = { ...task, resolver: { address: "", nameservers: [], files: { [path]: source } } };
+    const pid = await start(task);
+    renameSync(`${path}.new`, path);
+    await remount(task, pid);
+    expect(textIn(`/proc/${pid}/root${path}`)).toBe("own\n");
   });
 });

@@ -5,6 +5,7 @@ import { isPackedFolder } from "@aether/core/workload-spec/archives";
 import { needsLease } from "@aether/core/workload-spec/lease";
 import { UnfitArchive } from "../archive/entries.ts";
 import { asAccount, handOver, homeOf, lackOfUser, openUp, volumePathOf } from "./account.ts";
+import { isConfined, tenantUserName } from "./confinement.ts";
 import { isInitShell, startCommand } from "./init.ts";
 import { execute } from "./execution.ts";
 import type { Launcher } from "./launcher.ts";
@@ -128,7 +129,7 @@ function commandOf({ template: { command, artifact } }: Task): readonly string[]
 }
 
 function programOf(task: Task, { environment }: Inputs, command: readonly string[]): Program {
-  const name = task.account?.name ?? null;
+  const name = isConfined(task) ? tenantUserName(task) : (task.account?.name ?? null);
   const own = { PATH: searchPath, LANG: "C.UTF-8", HOME: homeOf(task), ...(name !== null && { USER: name, LOGNAME: name }) };
   return { command, environment: { ...own, ...environment }, cwd: workFolderOf(task) };
 }

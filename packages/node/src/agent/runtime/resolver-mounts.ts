@@ -4,6 +4,7 @@ import { open } from "node:fs/promises";
 import { basename } from "node:path";
 import { quoted } from "@aether/core/text/shell-quote";
 import { textIn } from "../telemetry/reading.ts";
+import { behindPassage, isConfined } from "./confinement.ts";
 import type { Task, TaskResolver } from "./runtime.ts";
 import { runTool } from "./tool.ts";
 
@@ -33,7 +34,11 @@ export function withResolver({ resolver }: Pick<Task, "resolver">, command: read
 }
 
 /** When a file is replaced on the node, as by a DHCP client, Linux drops what other mount namespaces have mounted over it. */
-export async function remount({ resolver }: Pick<Task, "resolver">, pid: number | undefined): Promise<void> {
+export async function remount(
+  task: Pick<Task, "resolver" | "account"> & Partial<Pick<Task, "folder">>,
+  pid: number | undefined,
+): Promise<void> {
+  const { resolver, folder = "" } = task;
   const mounted = pid === undefined ? "" : textIn(`/proc/${pid}/mountinfo`);
   const lost = Object.entries(resolver?.files ?? {}).filter(([, source]) => !mounted.includes(`/${basename(source)} `));
   if (mounted === "" || lost.length === 0) return;
@@ -43,7 +48,8 @@ export async function remount({ resolver }: Pick<Task, "resolver">, pid: number 
     // In a user namespace of its own, the workload may have chosen what /bin/sh is. It cannot come back from there.
     if (readlinkSync(`/proc/${pid}/ns/user`) !== readlinkSync("/proc/self/ns/user")) return;
     if (readlinkSync(held) === readlinkSync("/proc/self/ns/mnt")) return;
-    await runTool("nsenter", [`--mount=${held}`, "/bin/sh", "-ec", strictMountLines(Object.fromEntries(lost)).join("\n")]);
+    const files = lost.map(([path, source]) => [path, isConfined(task) ? behindPassage({ folder }, source) : source] as const);
+    await runTool("nsenter", [`--mount=${held}`, "/bin/sh", "-ec", strictMountLines(Object.fromEntries(files)).join("\n")]);
   } finally {
     await namespace.close();
   }

@@ -1,12 +1,15 @@
 /** Run in a network namespace of its own, which is the node. Another one is a second node. */
 import assert from "node:assert/strict";
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import type { HostPort } from "@aether/core/kernel/address";
 import { waitUntil } from "../../entrance/proxy-folder.ts";
+import { filterTenants, isFilterMissing } from "../../names/tenant-filter.ts";
+import { tenantUids } from "../../runtime/confinement.ts";
+import type { Task } from "../../runtime/runtime.ts";
 import { addressFolder, clearAddresses } from "../kernel.ts";
 import { Rig } from "./rig.ts";
 
@@ -80,8 +83,27 @@ const dial = `net.connect(8000, '${db.host}').on('connect', process.exit).on('er
 const fromOutside = `ip route add default via 192.0.2.1; '${process.execPath}' -e "${dial}"`;
 assert.equal(String(execFileSync("nsenter", ["-n", "-t", String(other.pid), "sh", "-ec", fromOutside])), "ECONNREFUSED\n");
 
+// A tenant's process reaches its own resolver and lasting addresses, and no others. Other users are not concerned.
+await rig.set("till", "tcp", [[10_000, far(1)]], { tenant: "shop" });
+const till = await rig.use("till", "shop");
+const resolvers = ["127.1.1.1", "127.2.2.2", "127.0.0.53"].map((host) => ({ host, port: 53 }));
+for (const address of resolvers) await once(createServer((socket) => socket.destroy()).listen(address), "listening");
+const reachedBy = (uid: number): string =>
+  [till, db, api, ...resolvers]
+    .map(({ host, port }) => spawnSync("bash", ["-c", `: <>/dev/tcp/${host}/${port}`], { uid, timeout: 20_000 }).status)
+    .join("");
+const [account, resolver] = [
+  { name: null, uid: tenantUids.from, gid: 0 },
+  { address: "127.1.1.1:53", nameservers: [], files: {} },
+];
+const confined: Partial<Task> = { account, resolver, serviceAddresses: { till: { host: till.host, ports: [] } } };
+assert.equal(await filterTenants([confined as Task], 53), null);
+assert.deepEqual([account.uid, account.uid + 1, 65_534].map(reachedBy), ["011010", "111110", "000000"]);
+assert.equal(await isFilterMissing(), false);
+
 // A firewall's reload is undone.
 sh("nft flush ruleset");
+assert.equal(await isFilterMissing(), true);
 await rig.addresses.check();
 assert.equal(await ask(db), "2");
 
