@@ -24,7 +24,7 @@ import { askMembers, type Applying } from "./applying.ts";
 import { changeText, differencesFrom, differenceTable } from "./difference.ts";
 import { updateAgents, updateJournal, withJournalLock } from "./journal-update.ts";
 import { stepsTo } from "./steps.ts";
-import { handOutToken } from "./backup-token.ts";
+import { handOutToken, withToken } from "./backup-token.ts";
 import { followRoleChanges, refuseRoleChanges } from "./role-changes.ts";
 
 const waitMs = 120_000;
@@ -125,11 +125,12 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
       "somebody else has changed the configuration meanwhile",
       "run this again to see the new difference",
     );
+  const secrets = await withToken(a, wanted);
   const done = await untilInterrupted(shell, async () => {
-    const renewed = await handOutToken(a, wanted);
+    const renewed = await handOutToken({ ...a, secrets }, wanted, cluster.featureLevel);
     return { ...(await configure(a, cluster, wanted)), renewed };
   });
-  await updateJournal(shell.home, plan, a.secrets);
+  await updateJournal(shell.home, plan, secrets);
   await updateAgents(a);
   await followRoleChanges(a, cluster);
   return { changes, ...done };

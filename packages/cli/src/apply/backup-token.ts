@@ -1,5 +1,5 @@
 /** The token of the backups' remote goes to each member by itself: it is in no log. */
-import { isRedacted, value as reveal, type Redacted } from "effect/Redacted";
+import { value as reveal, type Redacted } from "effect/Redacted";
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { Difference } from "@aether/core/config/changes";
 import { missingSecrets, remoteOf } from "../provision/cluster-plan.ts";
@@ -11,18 +11,24 @@ import { withMembers, type Applying } from "./applying.ts";
  * Gives it to every member that answers, also when no key of the file has changed: it may be another one under the same name. What a provider
  * keeps is asked for only when the remote changes. Resolves with whom it was news to.
  */
-export async function handOutToken(a: Applying, wanted: readonly Difference[]): Promise<readonly string[]> {
-  const { backupToken: known } = a.secrets;
-  const isConcerned = wanted.some(({ key }) => key.startsWith("backup.remote"));
-  if (!isRedacted(known) && !isConcerned) return [];
-  const found = known === "elsewhere" ? await fromProvider(a) : known;
-  const token = found === null ? null : reveal(found);
+export async function handOutToken(a: Applying, wanted: readonly Difference[], featureLevel = 1): Promise<readonly string[]> {
+  const { backupToken: found } = await withToken(a, wanted);
+  if (found === "elsewhere" || (found === null && !isConcerned(wanted))) return [];
+  // Earlier members refuse the field.
+  const remote = featureLevel < 6 ? null : a.plan.settings.backup?.remote;
+  const body = { token: found === null ? null : reveal(found), ...(remote != null && { remote }) };
   const given = await withMembers(a, async (api, name) => {
-    const { changed } = await api.call<{ readonly changed: boolean }>("PUT", apiPaths.member.backupToken, { body: { token } });
+    const { changed } = await api.call<{ readonly changed: boolean }>("PUT", apiPaths.member.backupToken, { body });
     return changed ? [name] : [];
   });
   return given.flat();
 }
+
+const isConcerned = (wanted: readonly Difference[]): boolean => wanted.some(({ key }) => key.startsWith("backup.remote"));
+
+/** With the token of a changed remote. This computer keeps it for new members, who must not get the old remote's. */
+export const withToken = async (a: Applying, wanted: readonly Difference[]): Promise<Applying["secrets"]> =>
+  a.secrets.backupToken === "elsewhere" && isConcerned(wanted) ? { ...a.secrets, backupToken: await fromProvider(a) } : a.secrets;
 
 async function fromProvider({ plan, shell }: Applying): Promise<Redacted | null> {
   const folder = clusterFolder(shell.home, plan.name);

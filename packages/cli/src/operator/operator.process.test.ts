@@ -86,7 +86,8 @@ describe("people on a cluster that commit 6fca4e5 made", { timeout: 120_000 }, (
     for (const feed of feeds) await expect.poll(() => feed.stdout(), patiently).toContain("OperatorAdded oncall");
     const logs = beginAt("laptop", "node", "logs", "--follow");
     await expect.poll(() => logs.stdout(), patiently).not.toBe("");
-    await cluster.json("operator", "revoke", "oncall");
+    expect(await at("laptop", "agent", "token", "create")).toMatchObject({ code: exit.done });
+    expect(await cluster.json("operator", "revoke", "oncall")).toMatchObject({ agentTokens: [expect.any(String)] });
     await cluster.json("settings", "set", "afterwards", "1");
     const refused = { code: exit.failed, stderr: saying("the certificate of oncall was revoked by operator") };
     for (const feed of [...feeds, logs]) {

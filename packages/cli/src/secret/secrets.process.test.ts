@@ -163,6 +163,9 @@ it("a workload gets a field from Vault, restarts for a new version, and runs on 
   await set("vault/secret-id", vault.secretId);
   const flags = ["--prefix", "apps", "--url", `${vault.url}/`, "--role-id", vault.roleId, "--check-every", "1s"];
   await aether(0, "secret", "store", "set", "corp", ...flags);
+  const elsewhere = ["--prefix", "other", "--url", "http://127.0.0.1:1", "--role-id", "other"];
+  for (const name of ["corp", "second"])
+    expect(await aether(2, "secret", "store", "set", name, ...elsewhere)).toContain("would get the --secret-id");
   expect(await aether(1, "secret", "store", "check", "corp", "apps/db#pin")).toContain("no JSON with that field");
   await run("api", 'environment = { WORD = "${secrets:apps/db#password}" }');
   await expectNotes("api", ["start planted-vault"]);

@@ -14,6 +14,7 @@ import { printResult } from "../shell/result.ts";
 import { renderTable, type Column } from "../shell/table.ts";
 import { checked, nameOf, withFlags, type FieldFlags } from "../tenancy/change.ts";
 import { withSecrets } from "./connection.ts";
+import { refuseMovedCredential } from "./moved-credential.ts";
 
 const checkMs = 30_000;
 const help = "see: aether secret store set --help";
@@ -52,10 +53,14 @@ const readStores = (api: Api) => api.call<{ readonly stores: readonly StoreShown
 export const set: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
     const name = nameOf(call, Name);
-    const body = storeOf(
-      call,
-      (await readStores(api)).stores.find((store) => store.name === name),
-    );
+    const { stores } = await readStores(api);
+    const before = stores.find((store) => store.name === name);
+    const body = storeOf(call, before);
+    const { url, secretId } = body.vault ?? {};
+    // Also another store's: all have the same default.
+    const holders = stores.flatMap(({ vault }) => (vault !== undefined && vault.secretId === secretId ? vault.url : []));
+    if (url !== undefined && holders[0] !== undefined && !holders.includes(url))
+      refuseMovedCredential(call, "secret-id", before?.vault?.url ?? holders[0], url);
     const { index } = await api.call<Written>("PUT", apiPaths.secretStores.set(name), { body, idempotencyKey: randomUUID() });
     const checkedBy = await checkStore(api, name, undefined, `store ${name} is saved, but `);
     printResult(

@@ -7,6 +7,7 @@ import { ConsulTarget, ZoneTarget, type FeedTarget } from "@aether/core/service/
 import type { FeedShown } from "@aether/core/service/routes";
 import { Name } from "@aether/core/workload-spec/spec";
 import type { Api, Written } from "../context/api.ts";
+import { refuseMovedCredential } from "../secret/moved-credential.ts";
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
@@ -77,6 +78,9 @@ function targetOf(call: Invocation, before: FeedTarget | undefined): Partial<Fee
   const zoneFlag = ["zone", "server", "domain", "key-name", "algorithm"].find((flag) => call.text(flag) !== undefined);
   if (call.text("consul") !== undefined || before?.type === "consul") {
     if (zoneFlag !== undefined) throw usage(`--${zoneFlag} is for a DNS zone, and this feed is for Consul`, help);
+    const url = call.text("consul");
+    if (url !== undefined && before?.type === "consul" && before.secret !== undefined)
+      refuseMovedCredential(call, "secret", before.url, url);
     return withFlags<Partial<ConsulTarget>>(
       call,
       before?.type === "consul" ? before : { type: "consul", tenants: [] },

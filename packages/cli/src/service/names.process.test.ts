@@ -109,6 +109,12 @@ describe.skipIf(namedProgram === undefined || !hasDig)("names on a local cluster
     expect((await bind.transfer()).join()).not.toContain("till");
   });
 
+  it("send Consul's token to no other server", async () => {
+    await aether("service feed set catalog --consul http://127.0.0.1:1 --secret ${secrets:consul/token} --detach");
+    expect(await aether("service feed set catalog --consul http://127.0.0.1:2", exit.usage)).toContain("would get the --secret");
+    await aether("service feed remove catalog --force");
+  });
+
   it("outlast an instance's agent, but not the instance", async () => {
     await killAgent("a2");
     kill("db.1");

@@ -2,6 +2,7 @@
 import { tokenIdOf } from "../agent-protocol/token.ts";
 import { reject, type Rejection } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
+import { actorRefusal } from "../operator/decide.ts";
 import { CreateAgentToken, ForgetAgentToken, RevokeAgentToken } from "./commands.ts";
 import { AgentTokenCreated, AgentTokenForgotten, AgentTokenRevoked } from "./events.ts";
 import { changedProfile, defaultProfile } from "./profile.ts";
@@ -11,7 +12,9 @@ const tokensMax = 100_000;
 const another = "ask an operator for a new one: aether agent token create";
 
 export const tokenRules = [
-  CreateAgentToken.decidedBy((world, command, { at }) => {
+  CreateAgentToken.decidedBy((world, command, context) => {
+    const refused = actorRefusal(world, context);
+    if (refused !== null) return refused;
     const { id, hash, name = null, ttlMs = 3_600_000, uses = 1 } = command;
     if (id !== tokenIdOf(hash))
       return reject("invalid", `${id} is not the id of this token`, "the id is the first 12 digits of the hash");
@@ -24,7 +27,7 @@ export const tokenRules = [
         `${tokensMax} tokens are on record, each until 30 days after it expired`,
         "share one token: --uses N",
       );
-    const expires = at + ttlMs;
+    const expires = context.at + ttlMs;
     const profile = changedProfile(defaultProfile, command);
     return { events: [AgentTokenCreated.of(id, { hash, name, profile, uses, expires })], answer: { id, expires } };
   }),

@@ -23,7 +23,11 @@ export type TokenState = (typeof tokenStates)[number];
 /** So long after it expired, a refusal can still say why. */
 export const tokenKeptMs = 30 * 86_400_000;
 
-export const tokens: Table<TokenRow> = { name: "agent-token", due: (row) => row.expires + tokenKeptMs };
+export const tokens: Table<TokenRow, "creator"> = {
+  name: "agent-token",
+  indexes: { creator: ({ createdBy, revoked, used, uses }) => (revoked || used >= uses ? [] : [createdBy]) },
+  due: (row) => row.expires + tokenKeptMs,
+};
 
 export function tokenState(row: TokenRow, now: number): TokenState {
   if (row.revoked) return "revoked";

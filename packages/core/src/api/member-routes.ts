@@ -65,7 +65,10 @@ const token = Schema.String.check(
   Schema.isPattern(/^[^\0\r\n]{1,4096}$/, { expected: "1 to 4096 characters in one line, or null for none" }),
 );
 
-export const BackupTokenRequest = Schema.Struct({ token: Schema.NullOr(token) }).annotate({ identifier: "BackupTokenRequest" });
+export const BackupTokenRequest = Schema.Struct({
+  token: Schema.NullOr(token),
+  remote: Schema.optionalKey(Schema.String),
+}).annotate({ identifier: "BackupTokenRequest" });
 export const BackupTokenAnswer = Schema.Struct({ changed: Schema.Boolean }).annotate({ identifier: "BackupTokenAnswer" });
 const LogLine = Schema.Struct({ index: Schema.Number, line: Schema.String }).annotate({ identifier: "LogLine" });
 
@@ -104,7 +107,7 @@ export const memberRoutes = routeGroup("member", "One member, for itself.", {
     path: "/v1/member/backup-token",
     roles: ["operator"],
     summary: "Give this member the token of the backups' remote",
-    description: "It is kept there in a file of its own, and in no log and no backup.",
+    description: "It is kept there in a file of its own, and in no log and no backup. It is sent only to the server of `remote`.",
     payload: BackupTokenRequest,
     success: BackupTokenAnswer,
   }),

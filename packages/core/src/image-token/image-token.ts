@@ -4,6 +4,7 @@ import { BeginGeneration } from "../generation/commands.ts";
 import { currentGeneration, generationId } from "../generation/state.ts";
 import { reject } from "../kernel/command.ts";
 import { defineNoun } from "../kernel/noun.ts";
+import { actorRefusal } from "../operator/decide.ts";
 import { CreateImageToken, RevokeImageToken } from "./commands.ts";
 import { ImageTokenCreated, imageTokenEvents, ImageTokenRevoked } from "./events.ts";
 import { imageTokenRoutes } from "./routes.ts";
@@ -12,7 +13,9 @@ import { evolveImageToken, imageTokens } from "./state.ts";
 const tokensMax = 100_000;
 
 const rules = [
-  CreateImageToken.decidedBy((world, { id, hash, ttlMs = 86_400_000, uses = 10 }, { at }) => {
+  CreateImageToken.decidedBy((world, { id, hash, ttlMs = 86_400_000, uses = 10 }, context) => {
+    const [refused, { at }] = [actorRefusal(world, context), context];
+    if (refused !== null) return refused;
     if (id !== tokenIdOf(hash))
       return reject("invalid", `${id} is not the id of this token`, "the id is the first 12 digits of the hash");
     const row = world.get(imageTokens, id)?.row;

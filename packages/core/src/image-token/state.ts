@@ -18,7 +18,10 @@ export interface ImageTokenRow {
   readonly created: number;
 }
 
-export const imageTokens: Table<ImageTokenRow> = { name: "image-token" };
+export const imageTokens: Table<ImageTokenRow, "creator"> = {
+  name: "image-token",
+  indexes: { creator: ({ createdBy, revoked }) => (revoked ? [] : [createdBy]) },
+};
 
 export function evolveImageToken(
   row: ImageTokenRow | undefined,

@@ -40,6 +40,17 @@ describe("a login", () => {
     expect(states(bench, 1, 3)).toEqual([expect.not.stringMatching("valid"), "valid"]);
   });
 
+  it.each([{ type: "EndLogins", id }, set({ grants: [staff] }), { type: "RemoveOidcProvider", id: "provider" }])(
+    "takes the person's join tokens with it by $type, and not by a logout",
+    (end) => {
+      const bench = loggedInTwice();
+      bench.try({ type: "CreateAgentToken", id: "a".repeat(12), hash: "a".repeat(64) }, { name, role: "operator" });
+      logIn(bench);
+      expect(bench.outcome({ type: "EndLogins", id, issue: 1 }, member)).toEqual(["LoginsEnded"]);
+      expect(bench.outcome(end)).toContain("AgentTokenRevoked");
+    },
+  );
+
   it("ends alone by a logout, and with all others by a revocation, which a new login does not undo", () => {
     const bench = loggedInTwice();
     bench.try({ type: "EndLogins", id, issue: 1 }, member);

@@ -4,6 +4,7 @@ import { reject, type Decision } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
 import { actorRefusal, loginActorRefusal } from "../operator/decide.ts";
 import { loginName } from "../operator/person.ts";
+import { revokeTokensOf } from "../operator/tokens.ts";
 import { EndLogins, ForgetLogins, RecordLogin, RemoveOidcProvider, SetOidcProvider } from "./commands.ts";
 import { LoggedIn, LoginsEnded, LoginsForgotten, OidcProviderRemoved, OidcProviderSet } from "./events.ts";
 import { isSameGrant } from "./grants.ts";
@@ -54,7 +55,14 @@ function endUnless(world: World, at: number, stays: (grant: Grant) => boolean) {
       const issues = row.sessions.filter((session) => at < session.until && !stays(session)).map(({ issue }) => issue);
       return issues.length === 0 ? [] : [LoginsEnded.of(id, { issues, reason: "its grant was removed" })];
     });
-  return { events, ended: events.reduce((sum, { issues }) => sum + issues.length, 0) };
+  const leaving = events.flatMap(({ id }) => {
+    const sessions = world.get(logins, id)?.row.sessions ?? [];
+    return sessions.some((session) => session.role === "operator" && stays(session)) ? [] : sessions.map(({ name }) => name);
+  });
+  return {
+    events: [...events, ...revokeTokensOf(world, leaving, at).events],
+    ended: events.reduce((sum, { issues }) => sum + issues.length, 0),
+  };
 }
 
 export const loginRules = [
@@ -76,7 +84,14 @@ export const loginRules = [
     const row = world.get(logins, id)?.row;
     if (row === undefined) return reject("not_found", `there is no login ${id}`, "aether operator list shows who is logged in");
     const issues = row.sessions.map((one) => one.issue).filter((one) => (issue ?? one) === one);
-    return actorRefusal(world, context) ?? { events: issues.length === 0 ? [] : [LoginsEnded.of(id, { issues, reason })] };
+    const ended = issues.length === 0 ? [] : [LoginsEnded.of(id, { issues, reason })];
+    // A logout names its certificate, and revokes nothing else.
+    const { events, answer } = revokeTokensOf(
+      world,
+      issue === undefined ? [loginName(row.account, id), ...row.sessions.map(({ name }) => name)] : [],
+      context.at,
+    );
+    return actorRefusal(world, context) ?? { events: [...ended, ...events], ...(events.length > 0 && { answer }) };
   }),
   ForgetLogins.decidedBy((world, { id }, { at }) => {
     const row = world.get(logins, id)?.row;

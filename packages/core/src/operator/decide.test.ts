@@ -1,5 +1,7 @@
 import { describe, expect, it } from "vitest";
+import { usableToken } from "../agent-token/decide.ts";
 import { ClusterRecovered } from "../cluster/events.ts";
+import { imageTokens } from "../image-token/state.ts";
 import { clusterId, readyCluster, type RulesBench } from "../testing/rules-bench.ts";
 import { operatorsMax } from "./decide.ts";
 import { dayMs } from "./person.ts";
@@ -19,6 +21,25 @@ function withOncall(more: object = {}): RulesBench {
 }
 
 describe("a person's access", () => {
+  it("takes with it the tokens that they have made, for good, and no others", () => {
+    const bench = withOncall();
+    const token = (type: string, digit: string, more = {}) => ({ type, id: digit.repeat(12), hash: digit.repeat(64), ...more });
+    for (const type of ["CreateAgentToken", "CreateImageToken"]) {
+      bench.try(token(type, "a", { ttlMs: dayMs }), oncall);
+      bench.try(token(type, "b", { ttlMs: 60_000 }), oncall);
+      bench.try(token(type, "c", { ttlMs: dayMs }));
+    }
+    bench.now += 60_000;
+    const [a, b] = ["a".repeat(12), "b".repeat(12)];
+    expect(bench.try(revoke)).toMatchObject({ answer: { agentTokens: [a], imageTokens: [a, b] } });
+    for (const type of ["CreateAgentToken", "CreateImageToken"])
+      expect(bench.outcome(token(type, "d"), oncall)).toBe("unauthenticated");
+    bench.try(add);
+    expect(usableToken(bench.world, "a".repeat(64), bench.now)).toMatchObject({ message: `token ${a} was revoked` });
+    expect(usableToken(bench.world, "c".repeat(64), bench.now)).toMatchObject({ revoked: false });
+    expect([...bench.world.all(imageTokens)].map(({ row }) => row.revoked)).toEqual([true, true, false]);
+  });
+
   it("ends with a revocation, which neither a renewal nor adding the name again undoes", () => {
     const bench = withOncall();
     expect([refusal(bench, 1), bench.outcome(add)]).toEqual([undefined, "conflict"]);

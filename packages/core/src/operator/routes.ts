@@ -56,7 +56,8 @@ export const operatorRoutes = routeGroup("operators", "Who may use the cluster."
     path: "/v1/operators/{name}/revoke",
     roles: ["operator"],
     summary: "Revoke a person's certificate",
-    description: "Each member closes their connections when it applies the entry.",
+    description:
+      "Each member closes their connections when it applies the entry. `answer` names the agent and image tokens that end with it.",
     params: { name: PersonName },
     payload: Schema.Struct({ reason: Schema.optionalKey(RevocationReason) }),
     success: Written,

@@ -76,6 +76,25 @@ describe("the settings of a member", () => {
     expect(again.wantsRestart).toBe(false);
   });
 
+  it("give a token only to the server that it was given for, also after a restart", async () => {
+    const own = open();
+    const moveTo = (host: string) => {
+      configure(`[backup]\nremote = "https://${host}/b.git"\n`, own.index);
+      own.take(bench.world);
+    };
+    await own.setToken("first", "https://one.test/b.git");
+    expect([own.token, onDisk().backup.remoteToken]).toEqual([null, null]);
+    moveTo("one.test");
+    expect(own.token).not.toBeNull();
+    await expect.poll(() => onDisk().backup.remoteToken).not.toBeNull();
+    // As for a member that was down when the next token was handed out.
+    moveTo("two.test");
+    expect(own.token).toBeNull();
+    await expect.poll(() => onDisk().backup).toMatchObject({ remote: "https://two.test/b.git", remoteToken: null });
+    expect(await own.setToken("first", "https://two.test/b.git")).toBe(true);
+    expect(own.token).not.toBeNull();
+  });
+
   it("hold a token for backups that lies in a file of its own, and in no other", async () => {
     const own = open();
     expect(await own.setToken("t0ken")).toBe(true);

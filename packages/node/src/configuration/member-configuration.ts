@@ -27,6 +27,8 @@ export interface MemberConfigurationParts {
 /** Beside the member's file, mode 0600. */
 const tokenFile = "backup-token";
 
+const serverOf = (remote: string | null): string => URL.parse(remote ?? "")?.origin ?? "";
+
 export class MemberConfiguration {
   readonly #path: string | null;
   readonly #log: Log;
@@ -35,6 +37,8 @@ export class MemberConfiguration {
   #routes: NodeFile["routes"] | null = null;
   #settings: MemberSettings;
   #token: Redacted | null;
+  /** The server that the token was given for. Null: a command before 0.6.0 did not say, and sends the settings next. */
+  #tokenServer: string | null;
   /** As the file names it. */
   #tokenReference: string | null;
   #index = 0;
@@ -50,6 +54,7 @@ export class MemberConfiguration {
     this.#advertise = advertise;
     this.#path = path;
     this.#token = token;
+    this.#tokenServer = serverOf(backup.remote);
     this.#log = log;
   }
 
@@ -62,9 +67,9 @@ export class MemberConfiguration {
     return this.#routes;
   }
 
-  /** Of the backups' remote. */
+  /** Of the backups' remote. Token and settings arrive one after the other, and a member that was down gets only the settings. */
   get token(): Redacted | null {
-    return this.#token;
+    return this.#isForRemote() ? this.#token : null;
   }
 
   /** Another number after each change of the token. */
@@ -109,21 +114,34 @@ export class MemberConfiguration {
       return;
     }
     this.#settings = settings;
+    this.#tokenServer ??= serverOf(settings.backup.remote);
     this.#routes = routesIn(row?.configuration, this.#advertise);
     this.#log.info("configuration", { index: configurationIndex, restart: this.wantsRestart });
     this.#isChanged();
   }
 
   /** Keeps another token, or none, and says whether it was another. Rejects when it cannot be written. */
-  async setToken(token: string | null): Promise<boolean> {
-    if ((this.#token === null ? null : reveal(this.#token)) === token) return false;
+  async setToken(token: string | null, remote?: string): Promise<boolean> {
+    const server = remote === undefined ? null : serverOf(remote);
+    const isSame = (this.#token === null ? null : reveal(this.#token)) === token;
+    if (isSame && (token === null || (server === null ? this.#isForRemote() : server === this.#tokenServer))) {
+      this.#tokenServer = server;
+      return false;
+    }
     if (this.#path !== null && token !== null) {
+      if (server !== null && server !== this.#tokenServer) {
+        // After a crash the file must not pair the old remote with the new token.
+        this.#tokenReference = null;
+        this.#save();
+        await this.#writing;
+      }
       const path = join(dirname(this.#path), tokenFile);
       await writeDurably(path, `${token}\n`);
       this.#tokenReference = `file:${path}`;
     }
     if (token === null) this.#tokenReference = null;
     this.#token = token === null ? null : redact(token);
+    this.#tokenServer = server;
     this.#tokenVersion += 1;
     this.#isChanged();
     await this.#writing;
@@ -134,6 +152,10 @@ export class MemberConfiguration {
   onChange(changed: () => void): () => void {
     this.#changed.add(changed);
     return () => void this.#changed.delete(changed);
+  }
+
+  #isForRemote(): boolean {
+    return this.#tokenServer === null || this.#tokenServer === serverOf(this.#settings.backup.remote);
   }
 
   #isChanged(): void {
@@ -148,7 +170,8 @@ export class MemberConfiguration {
     if (path === null) return;
     const { raft, history, backup } = this.#settings;
     const routes = this.#routes === null ? {} : { routes: this.#routes };
-    const parts = { ...routes, raft, history, backup: { ...withoutUnsetKeys(backup), remoteToken: this.#tokenReference } };
+    const remoteToken = this.#isForRemote() ? this.#tokenReference : null;
+    const parts = { ...routes, raft, history, backup: { ...withoutUnsetKeys(backup), remoteToken } };
     this.#writing = this.#writing
       .then(() => rewriteNodeFile(path, parts))
       .catch((error: Error) => this.#log.warn("configuration-not-written", { path, message: error.message }));

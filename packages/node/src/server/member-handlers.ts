@@ -25,7 +25,7 @@ export interface MemberParts {
 const endAfterMs = 50;
 
 export const memberHandlers: readonly Handler<MemberParts>[] = [
-  handle(memberRoutes.routes.backupToken, (d, { payload }) => keepToken(d, payload.token)),
+  handle(memberRoutes.routes.backupToken, (d, { payload }) => keepToken(d, payload.token, payload.remote)),
   handle(memberRoutes.routes.restart, async (d, { caller }) => {
     // A daemon that takes no part yet is in no quorum.
     // The rows learn of a death only after seconds, so the peers are asked too.
@@ -45,9 +45,13 @@ export function restartAfterAnswer(d: Pick<MemberParts, "end">, why: string): { 
   return { started: startedAt };
 }
 
-async function keepToken(d: MemberParts, token: string | null): Promise<{ readonly changed: boolean } | Rejection> {
+async function keepToken(
+  d: MemberParts,
+  token: string | null,
+  remote?: string,
+): Promise<{ readonly changed: boolean } | Rejection> {
   try {
-    return { changed: await d.settings.setToken(token) };
+    return { changed: await d.settings.setToken(token, remote) };
   } catch (error) {
     const message = `the token cannot be written: ${error instanceof Error ? error.message : String(error)}`;
     return reject("not_ready", message, "look at the folder of this member's configuration");
