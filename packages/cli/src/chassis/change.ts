@@ -10,6 +10,7 @@ import type { TenantShown } from "@aether/core/scheduler/tenant-routes";
 import type { Api, Written } from "../context/api.ts";
 import { withFeature } from "../context/with-feature.ts";
 import { plainFingerprint, readCertificates } from "../fence/trust.ts";
+import { refuseMovedCredential } from "../secret/moved-credential.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
@@ -38,6 +39,7 @@ export const set: Run = (call, shell) =>
     const missing = (["vendor", "url", "user"] as const).filter((key) => body[key] === undefined);
     if (missing.length > 0)
       throw usage(`chassis ${name} is new, and needs --${missing.join(", --")}`, "see: aether chassis set --help");
+    if (before !== undefined) refuseMovedCredential(call, "password", before.url, body.url ?? "");
     await api.call<Written>("PUT", apiPaths.chassis.set(name), { body, idempotencyKey: randomUUID() });
     return report(call, shell, await follow(api, call, shell));
   });

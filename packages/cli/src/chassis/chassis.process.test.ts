@@ -38,6 +38,7 @@ it("declares a chassis, gives its slots VLANs, and reads a node's power through 
   const refused = await aether(`chassis set c1 --vendor hpe --url ${oneView.url} --user aether --ports tenants-1`, 1);
   expect(oneView.calls).toEqual([]);
   await aether(/aether (chassis set c1 --fingerprint \S+)/.exec(refused)?.[1] ?? refused);
+  expect(await aether("chassis set c1 --url https://127.0.0.1:1", 2)).toContain("would get the --password");
 
   await aether("tenant set shop --vlan 30");
   await aether("node label n1 chassis=c1 slot=2");

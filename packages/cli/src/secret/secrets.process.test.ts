@@ -154,7 +154,8 @@ it("a tenant's person sets and sees only the tenant's secrets", long, async () =
     aether(3, "history", "secret/tenants/shop/db/password", "--context", "ann"),
   ]);
   await aether(0, "context", "use", "local");
-  await run("till", 'tenant = "shop"\nenvironment = { WORD = "${secrets:db/password}" }');
+  // A confined process could not write its notes.
+  await run("till", `tenant = "shop"\nuser = "${process.getuid?.()}"\nenvironment = { WORD = "\${secrets:db/password}" }`);
   await expectNotes("till", ["start planted-shop"]);
 });
 
