@@ -127,7 +127,7 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
     );
   const secrets = await withToken(a, wanted);
   const done = await untilInterrupted(shell, async () => {
-    const renewed = await handOutToken({ ...a, secrets }, wanted, cluster.featureLevel);
+    const renewed = await handOutToken({ ...a, secrets }, wanted);
     return { ...(await configure(a, cluster, wanted)), renewed };
   });
   await updateJournal(shell.home, plan, secrets);

@@ -11,11 +11,10 @@ import { withMembers, type Applying } from "./applying.ts";
  * Gives it to every member that answers, also when no key of the file has changed: it may be another one under the same name. What a provider
  * keeps is asked for only when the remote changes. Resolves with whom it was news to.
  */
-export async function handOutToken(a: Applying, wanted: readonly Difference[], featureLevel = 1): Promise<readonly string[]> {
+export async function handOutToken(a: Applying, wanted: readonly Difference[]): Promise<readonly string[]> {
   const { backupToken: found } = await withToken(a, wanted);
   if (found === "elsewhere" || (found === null && !isConcerned(wanted))) return [];
-  // Earlier members refuse the field.
-  const remote = featureLevel < 6 ? null : a.plan.settings.backup?.remote;
+  const remote = a.plan.settings.backup?.remote;
   const body = { token: found === null ? null : reveal(found), ...(remote != null && { remote }) };
   const given = await withMembers(a, async (api, name) => {
     const { changed } = await api.call<{ readonly changed: boolean }>("PUT", apiPaths.member.backupToken, { body });

@@ -7,6 +7,7 @@ import { parseBytes, parseCpuMillis } from "@aether/core/text/parse-amount";
 import { Name } from "@aether/core/workload-spec/spec";
 import type { Api, Written } from "../context/api.ts";
 import { allItems } from "../context/list-items.ts";
+import { requireLevel } from "../context/require-level.ts";
 import type { Run } from "../shell/command.ts";
 import { confirmByName } from "../shell/confirm.ts";
 import { exit, usage } from "../shell/failure.ts";
@@ -56,6 +57,8 @@ export const set: Run = (call, shell) =>
       ...withFlags(call, { vlan: before?.vlan ?? null }, Tenant.fields, vlanFlag),
       policy: withFlags(call, before?.policy ?? defaultPolicy, Policy.fields, policyFlags),
     };
+    const grants = (["hosts", "ports", "stay"] as const).filter((key) => body.policy?.[key] !== undefined);
+    await requireLevel(api, 6, ...grants.map((key) => `--${key}`));
     const { changed } = await api.call<Written>("PUT", apiPaths.tenants.set(name), { ...conditional(call, before), body });
     const tenant = await readTenant(api, name);
     printResult(call, shell, { ...tenant, changed }, tenantText(tenant));
