@@ -21,8 +21,9 @@ export async function takeBudgetToReplace(api: Api, node: string, forMs: number)
     const { index } = await api.call<Written>("POST", apiPaths.disruption.begin, { body: { purpose: "replace", node, forMs } });
     return () => api.call("POST", apiPaths.disruption.end, { body: { index } }).catch(orNull);
   } catch (error) {
-    // Members of earlier releases lack the route.
-    if (error instanceof Failure && error.reason === "not_found") return () => Promise.resolve();
+    // Members of earlier releases lack the route, and a cluster that is not finalized lacks the budget.
+    if (error instanceof Failure && (error.reason === "not_found" || error.reason === "feature_level"))
+      return () => Promise.resolve();
     throw error;
   }
 }

@@ -1,7 +1,8 @@
 import * as Schema from "effect/Schema";
 import { BeginDisruption, disruptionRequest, EndDisruption } from "../disruption/commands.ts";
 import { disruptionFields } from "../disruption/events.ts";
-import { budgetId, describeDisruption, disruptionOf } from "../disruption/state.ts";
+import { budgetId, describeDisruption, disruptionOf, hasBudget } from "../disruption/state.ts";
+import { reject } from "../kernel/command.ts";
 import { consistency, Count, named, Written } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
 
@@ -31,7 +32,10 @@ export const disruptionRoutes = routeGroup("disruption", "The budget that lets o
     description: "It is refused while another holds it, or the quorum cannot spare the member. The answer's index ends it again.",
     payload: Schema.Struct(disruptionRequest),
     success: Written,
-    command: (_world, { payload }) => BeginDisruption.unparsed(budgetId, payload),
+    command: (world, { payload }) =>
+      hasBudget(world)
+        ? BeginDisruption.unparsed(budgetId, payload)
+        : reject("feature_level", "the budget for disruptions needs feature level 6", "see: aether cluster upgrade --help"),
   }),
   end: route({
     method: "POST",

@@ -20,9 +20,12 @@ export function evolveDisruption(_row: DisruptionRow | undefined, event: Disrupt
   return { ...disruption, index };
 }
 
-/** The event that takes the budget. A cluster below its level has no row, and relies on the quorum's rule alone. */
+/** A cluster below its level has no row, and relies on the quorum's rule alone. Its leader may not even know the commands. */
+export const hasBudget = (world: World): boolean => (theCluster(world)?.row.featureLevel ?? 1) >= DisruptionBegun.level;
+
+/** The event that takes the budget. */
 export const takeBudget = (world: World, disruption: Disruption): readonly DomainEvent[] =>
-  (theCluster(world)?.row.featureLevel ?? 1) < DisruptionBegun.level ? [] : [DisruptionBegun.of(budgetId, disruption)];
+  hasBudget(world) ? [DisruptionBegun.of(budgetId, disruption)] : [];
 
 const doing: Readonly<Record<Purpose, string>> = {
   restart: "restarting",

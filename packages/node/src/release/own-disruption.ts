@@ -1,13 +1,11 @@
 /** A member takes the budget for disruptions before it restarts, and its next process gives it back (docs/internals/disruptions.md). */
 import { setTimeout as sleep } from "node:timers/promises";
 import { BeginDisruption, EndDisruption } from "@aether/core/disruption/commands";
-import { DisruptionBegun } from "@aether/core/disruption/events";
-import { budgetId, disruptionOf, disruptions } from "@aether/core/disruption/state";
+import { budgetId, disruptionOf, disruptions, hasBudget } from "@aether/core/disruption/state";
 import type { Rejection } from "@aether/core/kernel/command";
 import type { Identity } from "@aether/core/kernel/event";
 import type { Gateway } from "../gateway/gateway.ts";
 import { submitCommand, type OperationDeps } from "../gateway/operations.ts";
-import { clusterRow } from "../member/rows.ts";
 import { startedAt } from "../process/usage.ts";
 import type { NodeController } from "../runner/controller.ts";
 import { isOnTrial } from "./trial-process.ts";
@@ -25,8 +23,7 @@ export async function beginOwnDisruption(
   purpose: "restart" | "upgrade",
   forMs: number,
 ): Promise<number | Rejection> {
-  // An older leader does not know the command.
-  if ((clusterRow(d.store.world)?.featureLevel ?? 1) < DisruptionBegun.level) return 0;
+  if (!hasBudget(d.store.world)) return 0;
   const command = BeginDisruption.of(budgetId, { purpose, node: d.node, forMs, process: startedAt });
   for (const until = performance.now() + patienceMs; ; await sleep(200)) {
     const answer = await submitCommand(d, { caller, requestKey: null, ifMatch: null }, command);
