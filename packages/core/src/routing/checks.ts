@@ -3,16 +3,21 @@ import type { World } from "../kernel/world.ts";
 import { templateOf } from "../placement/decide.ts";
 import { placements } from "../placement/state.ts";
 import { remoteCheckOf } from "../workload-spec/checks.ts";
-import type { InstanceCheck, Routing } from "./spec.ts";
+import type { InstanceCheck, Routing, SharedCheck } from "./spec.ts";
 
-export function instanceChecks(world: World, { sides }: Routing): Readonly<Record<string, InstanceCheck>> {
-  const ids = sides.flatMap(({ instances }) => instances.map(({ id }) => id));
-  return Object.fromEntries(
-    ids.flatMap((id) => {
-      const check = instanceCheck(world, id);
-      return check === undefined ? [] : [[id, check]];
-    }),
-  );
+/** Every entrance gets all routings in one frame. So that no service can overfill it, each check is there once. */
+export function instanceChecks(world: World, { sides }: Routing): readonly SharedCheck[] {
+  const shared = new Map<string, SharedCheck & { readonly ports: Record<string, number> }>();
+  for (const { id } of sides.flatMap(({ instances }) => instances)) {
+    const found = instanceCheck(world, id);
+    if (found === undefined) continue;
+    const { port, ...check } = found;
+    const key = JSON.stringify(check);
+    const known = shared.get(key) ?? { ...check, ports: {} };
+    known.ports[id] = port;
+    shared.set(key, known);
+  }
+  return [...shared.values()];
 }
 
 function instanceCheck(world: World, id: string): InstanceCheck | undefined {

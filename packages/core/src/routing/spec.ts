@@ -92,8 +92,13 @@ export interface RoutingView extends Routing {
   readonly revision: number;
   /** Tells it from a removed routing with the same name and revision, so that an entrance that was away reports again. */
   readonly created?: number;
-  /** By instance, where taking a connection is not the check. Level 6. */
-  readonly checks?: Readonly<Record<string, InstanceCheck>>;
+  /** An instance that has none is only connected to. Level 6. */
+  readonly checks?: readonly SharedCheck[];
+}
+
+/** Of the instances that differ only in the port that is checked. `ports`: by instance. */
+export interface SharedCheck extends Omit<InstanceCheck, "port"> {
+  readonly ports: Readonly<Record<string, number>>;
 }
 
 /** How an entrance without a leader checks an instance. Without `path` it only connects. */

@@ -40,6 +40,8 @@ export function remoteCheckOf(template: Template): RemoteCheck | undefined {
   if (check === undefined || declared === undefined) return undefined;
   const [{ timeoutMs, path = "/", headers = {} }, port] = [check, declared.name];
   if (check.type === "tcp" || Object.values(headers).some((text) => text.includes("${"))) return { port, timeoutMs };
+  // Other nodes get the checks of many workloads in one frame, which no tenant must be able to overfill.
+  if (JSON.stringify([path, headers]).length > remoteBytesMax) return { port, timeoutMs };
   return {
     port,
     timeoutMs,
@@ -49,6 +51,7 @@ export function remoteCheckOf(template: Template): RemoteCheck | undefined {
   };
 }
 
+const remoteBytesMax = 2_048;
 const headersMax = 16;
 /** They would make the request another one than a plain GET. */
 const framingHeaders = /^(?:content-length|transfer-encoding|connection|upgrade|expect|trailer)$/i;

@@ -1,6 +1,6 @@
 /** Without a leader nobody takes a failing instance out. So an entrance checks those of its routings, and a node those of its lasting addresses. */
 import { planOf } from "@aether/core/routing/plan";
-import type { Instance, InstanceCheck, Routing, RoutingView } from "@aether/core/routing/spec";
+import type { Instance, InstanceCheck, Routing, RoutingView, SharedCheck } from "@aether/core/routing/spec";
 import { reasonOf } from "../work/record.ts";
 import { proxyTimesMs } from "./own-paths.ts";
 import type { EntrancePorts } from "./ports.ts";
@@ -52,8 +52,8 @@ export class InstanceChecks {
 
   /** The routings, less the instances that fail if they are stale. */
   filter(routings: Readonly<Record<string, RoutingView>>, isStale: boolean): Readonly<Record<string, Routing>> {
-    const all = Object.values(isStale ? routings : {}).flatMap(({ sides, checks }) =>
-      sides.flatMap(({ instances }) => instances.map((one) => ({ ...one, check: checks?.[one.id] }))),
+    const all = Object.values(isStale ? routings : {}).flatMap(({ sides, checks = [] }) =>
+      sides.flatMap(({ instances }) => instances.map((one) => ({ ...one, check: checkOf(checks, one.id) }))),
     );
     const failing = new Set(this.failing(all).map(keyOf));
     const filtered: Record<string, Routing> = Object.create(null);
@@ -76,6 +76,11 @@ export class InstanceChecks {
     this.#checks--;
     watched.nextAt = clock.now() + intervalMs;
   }
+}
+
+function checkOf(checks: readonly SharedCheck[], id: string): InstanceCheck | undefined {
+  for (const { ports, ...check } of checks) if (ports[id] !== undefined) return { ...check, port: ports[id] };
+  return undefined;
 }
 
 /** If none would serve, all stay: the fault may be the check's, as when a firewall closes its port to the entrance. */

@@ -240,14 +240,18 @@ function counters(s: Stage): void {
       times(3, () => s.who("/fail")),
       times(2, () => s.who("/slow", { side: "b" })),
     ]);
-    await s.get("/drop", { method: "POST" }, "x").catch(() => undefined);
+    // If the connection to the instance was used before, HAProxy 3.0 does not answer 502, but closes the client's too.
+    const refused = await s.get("/drop", { method: "POST" }, "x").then(
+      () => 1,
+      () => 0,
+    );
     const held = times(5, () => s.who("/hold", { side: "b" }));
     await expect
       .poll(async () => (await read())[0]?.sides.find(({ side }) => side === "b"))
       .toMatchObject({ inFlight: 2, queued: 3 });
     const { a: ofA = noTraffic, b: ofB = noTraffic } = Object.fromEntries(meter.advance(await read()));
     expect([ofA, ofB]).toMatchObject([
-      { requests: 11, errors: 4, inFlight: 0 },
+      { requests: 10 + refused, errors: 3 + refused, unanswered: 1, inFlight: 0 },
       { requests: 2, errors: 0 },
     ]);
     expect(ofA.latency.reduce((sum, count) => sum + count)).toBe(10);
@@ -396,7 +400,10 @@ function failures(s: Stage): void {
     const own = { ...rig.settings, closing: false, opened: 1 };
     const check = (path: string) => ({
       ...routingOf([sideOf("r1", 10_000, a, b)]),
-      checks: { a: { port: a.port, timeoutMs: 10_000, path: "/up" }, b: { port: b.port, timeoutMs: 10_000, path } },
+      checks: [
+        { ports: { a: a.port }, timeoutMs: 10_000, path: "/up" },
+        { ports: { b: b.port }, timeoutMs: 10_000, path },
+      ],
     });
     const answers = async () => [...new Set([await s.who("/"), await s.who("/"), await s.who("/")])].toSorted();
     rig.put("entrance/edge", { ...own, lasting: true });
