@@ -7,6 +7,7 @@ import { connect, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { judge } from "@aether/core/deployment/judge";
 import { proxyKinds, type EntranceSettings, type ProxyKind } from "@aether/core/entrance/settings";
@@ -314,6 +315,19 @@ function limits(s: Site, proxy: ProxyKind): void {
     expect(late).toMatch(/^HTTP\/1.1 408 .* in time/s);
     expect(silent).toBe("504 the instance did not answer in time");
   });
+
+  it("gives up a request that waits in the queue, and closes an idle connection, each at its limit", async () => {
+    s.set({ limits: { queueMs: 300, keepAliveMs: 300 } });
+    const a = await s.start("a");
+    await s.rig.route("one", routingOf([sideOf("r1", 10_000, a)], { concurrency: 1 }));
+    const idle = connect(s.rig.settings.httpPort, "127.0.0.1");
+    idle.write("GET /hold HTTP/1.1\r\nHost: x\r\n\r\n");
+    await expect.poll(() => a.held.length).toBe(1);
+    // The defaults are longer than curl is given.
+    expect(await s.told("http://x/")).toBe("503 no instance of this service took the request");
+    a.held[0]?.end("late");
+    expect(await Promise.race([text(idle), sleep(20_000, "still open", { ref: false })])).toMatch(/^HTTP\/1.1 200 .*late$/s);
+  });
 }
 
 function haproxyAlone(s: Site): void {
@@ -321,13 +335,21 @@ function haproxyAlone(s: Site): void {
     s.set({ trustedProxies: ["127.0.0.2"], proxyProtocol: true });
     const port = await freePort();
     await s.serve(echo, [{ host: "*", path: "/" }, { port }]);
-    const through = (to: number, localAddress: string) => {
+    const version1 = Buffer.from("PROXY TCP4 203.0.113.9 192.0.2.1 4711 80\r\n");
+    // The same addresses, and a field PP2_TYPE_NOOP after them, since balancers add fields (proxy-protocol.txt, 2.2).
+    const version2 = Buffer.from(
+      "0d0a0d0a000d0a515549540a 21 11 0010 cb007109 c0000201 1267 0050 04000100".replaceAll(" ", ""),
+      "hex",
+    );
+    const through = (to: number, localAddress: string, opening = version1) => {
       const client = connect({ port: to, host: "127.0.0.1", localAddress });
-      client.write("PROXY TCP4 203.0.113.9 192.0.2.1 4711 80\r\nGET / HTTP/1.0\r\nX-Forwarded-For: 10.0.0.1\r\n\r\n");
+      client.write(Buffer.concat([opening, Buffer.from("GET / HTTP/1.0\r\nX-Forwarded-For: 10.0.0.1\r\n\r\n")]));
       return text(client);
     };
-    expect(await through(s.rig.settings.httpPort, "127.0.0.2")).toContain('"x-forwarded-for":"203.0.113.9"');
-    expect(await through(port, "127.0.0.2")).toMatch(/^HTTP\/1.1 200 /);
+    for (const opening of [version1, version2]) {
+      expect(await through(s.rig.settings.httpPort, "127.0.0.2", opening)).toContain('"x-forwarded-for":"203.0.113.9"');
+      expect(await through(port, "127.0.0.2", opening)).toMatch(/^HTTP\/1.1 200 /);
+    }
     expect(await through(s.rig.settings.httpPort, "127.0.0.1")).toMatch(/^HTTP\/1.1 400 /);
     expect(await s.plain("--interface", "127.0.0.2", "--haproxy-protocol", "http://x/")).toContain('"x-real-ip":"127.0.0.2"');
     expect(await s.plain("http://x/")).toContain('"x-real-ip":"127.0.0.1"');
@@ -392,6 +414,29 @@ function busyGrpc(s: Site): void {
       expect(await Promise.all(asked.map((status) => callGrpc(session, "Break", status)))).toEqual(asked);
     session.close();
     await expect.poll(() => s.traffic("busy", "r1")).toMatchObject({ requests: 200, errors: 100, unanswered: 0 });
+  });
+
+  it("counts a gRPC stream that its instance cuts as an error, and none that its client leaves", async () => {
+    const a = await startGrpcInstance("a");
+    onTestFinished(() => a.kill());
+    const side = { ...sideOf("r1", 10_000, a), http2: true } as const;
+    await s.rig.route("cut", routingOf([side], { routes: [{ host: "rpc.test", path: "/" }] }));
+    const session = connectHttp2(`http://127.0.0.1:${s.rig.settings.httpPort}`).on("error", () => undefined);
+    const client = new AbortController();
+    const ends = [
+      [() => client.abort(), 0],
+      [() => a.hung.at(-1)?.end(), 0],
+      [() => a.hung.at(-1)?.destroy(new Error("it has failed")), 1],
+      [() => a.kill(), 2],
+    ] as const;
+    for (const [at, [end, errors]] of ends.entries()) {
+      const call = callGrpc(session, "Watch", "", at === 0 ? client.signal : undefined);
+      await expect.poll(async () => [a.hung.length, await s.traffic("cut", "r1")]).toMatchObject([at + 1, { waiting: 0 }]);
+      end();
+      await call;
+      await expect.poll(() => s.traffic("cut", "r1")).toMatchObject({ requests: at + 1, errors, inFlight: 0 });
+    }
+    session.close();
   });
 }
 

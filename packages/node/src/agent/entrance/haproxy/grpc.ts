@@ -51,13 +51,21 @@ end
 function Status:http_headers(txn, message)
   if not message:is_resp() then return end
   self.answered = true
-  filter.register_data_filter(self, message.channel)
+  local f = txn.f
+  if tostring(f:res_hdr("content-type")):find("^application/grpc") and f:res_hdr_cnt("grpc-status") == 0 and f:status() == 200 then
+    filter.register_data_filter(self, message.channel)
+  end
 end
 
-function Status:http_payload(txn)
+function Status:http_payload(txn, message)
+  if self.seen then return end
   local f = txn.f
-  if self.seen or f:internal_htx_blk_type("tail") ~= "HTX_BLK_EOT" then return end
+  local tail = f:internal_htx_blk_type("tail")
+  -- An empty buffer that takes nothing more: the instance has cut the stream. A client that leaves does not close this side first.
+  local cut = tail == "HTX_BLK_UNUSED" and not message:may_recv()
+  if not cut and tail ~= "HTX_BLK_EOT" then return end
   self.seen = true
+  if cut then f:sc0_inc_gpc0() return end
   for at = 0, f:internal_htx_size() // 8 do
     local kind = f:internal_htx_blk_type(tostring(at))
     if kind == "HTX_BLK_EOT" then return end

@@ -19,7 +19,10 @@ function framed(text: string): Buffer {
   return Buffer.from([0, 0, 0, 0, message.length, ...message]);
 }
 
-/** Refuse has the status that its text names in its only header, and Break in a trailer after many messages. Chat echoes. */
+/**
+ * Refuse has the status that its text names in its only header, and Break in a trailer after many messages. Chat echoes.
+ * Watch sends one message, and joins those that hang.
+ */
 export async function startGrpcInstance(id: string): Promise<Instance & { readonly hung: ServerHttp2Stream[]; kill(): void }> {
   const [sessions, hung] = [new Set<Http2Session>(), new Array<ServerHttp2Stream>()];
   const server = createServer().on("session", (session) => sessions.add(session));
@@ -36,6 +39,7 @@ export async function startGrpcInstance(id: string): Promise<Instance & { readon
     stream.on("end", () => {
       const text = Buffer.concat(sent).subarray(7).toString();
       if (path === "/Shop/Hang") hung.push(stream);
+      else if (path === "/Shop/Watch") begin("0").write(framed(id), () => hung.push(stream));
       else if (path === "/Shop/Refuse") stream.respond({ ...head, "grpc-status": text }, { endStream: true });
       else if (path === "/Shop/Break")
         begin(text).end(Buffer.concat(Array.from({ length: 1_000 }, () => framed(id.repeat(100)))));
@@ -51,10 +55,10 @@ export async function startGrpcInstance(id: string): Promise<Instance & { readon
 }
 
 /** One call of the host rpc.test. Resolves with the status in its trailer. */
-export function callGrpc(session: ClientHttp2Session, method: string, text: string): Promise<string> {
+export function callGrpc(session: ClientHttp2Session, method: string, text: string, signal?: AbortSignal): Promise<string> {
   const head = { ":method": "POST", ":path": `/Shop/${method}`, ":authority": "rpc.test", "content-type": "application/grpc" };
   return new Promise((resolve) => {
-    const stream = session.request(head).on("error", () => undefined);
+    const stream = session.request(head, signal && { signal }).on("error", () => undefined);
     stream.on("trailers", (trailers) => resolve(String(trailers["grpc-status"]))).on("close", () => resolve("none"));
     stream.resume().end(framed(text));
   });
