@@ -21,7 +21,7 @@ export const verdictRules = [
     const deployment = world.get(deployments, id);
     const stage = deployment?.row.stage;
     if (deployment === undefined || stage?.id !== measured) return { events: [] };
-    const judgement = judge(stable, candidate, limitsOf(deployment.row));
+    const judgement = judge(stable, candidate, limitsOf(deployment.row, at));
     const next = consequence(deployment, stage, judgement, at);
     const isNews = next !== undefined || judgement.verdict !== stage.judged?.verdict;
     return { events: [...(isNews ? [DeploymentJudged.of(id, judgement)] : []), ...(next === undefined ? [] : [next])] };
@@ -34,10 +34,10 @@ const belowLevel6 = ({ entrance, sides }: TrafficReading): TrafficReading => ({
 });
 
 /** Without routes, in a hold and before the first share there is no traffic to wait for. */
-export const limitsOf = (row: DeploymentRow): Limits =>
-  row.release.routes.length === 0 || row.split === whole || (row.split === 0 && row.rollout.matches.length === 0)
-    ? { ...row.rollout, minRequests: 0 }
-    : row.rollout;
+export function limitsOf({ release, split, rollout, stage }: DeploymentRow, now = Infinity): Limits {
+  const awaitsNone = release.routes.length === 0 || split === whole || (split === 0 && rollout.matches.length === 0);
+  return { ...rollout, ...(awaitsNone && { minRequests: 0 }), split, elapsedMs: now - (stage?.since ?? 0) };
+}
 
 /** When the stage's time is over. Infinity if no verdict would end it. */
 export const stageEnd = (row: DeploymentRow): number =>

@@ -23,7 +23,11 @@ export const Judgement = Schema.Struct({
 });
 export type Judgement = typeof Judgement.Type;
 
-export type Limits = Pick<Rollout, "minRequests" | "maxErrorRate" | "maxLatencyMs">;
+export interface Limits extends Pick<Rollout, "minRequests" | "maxErrorRate" | "maxLatencyMs"> {
+  /** The candidate's share, and for how long the stage has lasted. */
+  readonly split?: number | null;
+  readonly elapsedMs?: number;
+}
 
 /** With fewer requests a side shows nothing. */
 const requestsMin = 20;
@@ -53,13 +57,8 @@ export function judge(stableTraffic: Traffic, candidateTraffic: Traffic, limits:
   if (isUnlikely(slow, slowMin, requests * slowRate))
     return say("worse", `${slow} of ${requests} requests took over ${slowMs} ms`);
   const [hung, begun] = [hungOf(candidateTraffic), begunOf(candidateTraffic)];
-  // Long polls and visitors who leave are usual for some services. Without a stable side to show that, only `max_latency` can.
-  const hungRate = compares
-    ? Math.max(errorRateMin, (2 * (hungOf(stableTraffic) + hungByChance)) / begunOf(stableTraffic))
-    : limits.maxLatencyMs === null
-      ? 1
-      : slowRate;
-  if (isUnlikely(hung, errorsMin, begun * hungRate)) return say("worse", `${hung} of ${begun} requests have got no answer`);
+  if (isUnlikely(hung, errorsMin, usuallyHung(stableTraffic, begun, limits)))
+    return say("worse", `${hung} of ${begun} requests have got no answer`);
   if (requests < limits.minRequests)
     return say("little-traffic", `${requests} of the ${limits.minRequests} requests that it needs`);
   if (exceeds(stableTraffic, limits) && exceeds(candidateTraffic, limits))
@@ -71,6 +70,17 @@ export function judge(stableTraffic: Traffic, candidateTraffic: Traffic, limits:
 const hungOf = ({ unanswered = 0, waiting = 0 }: Traffic): number => unanswered + waiting;
 const begunOf = (traffic: Traffic): number =>
   Math.max(traffic.requests, traffic.latency.reduce((sum, count) => sum + count, 0) + hungOf(traffic));
+
+/** How many of the candidate's `begun` requests may have no answer. Long polls and visitors who leave are usual for some services. */
+function usuallyHung(stable: Traffic, begun: number, { split, maxLatencyMs, elapsedMs = Infinity }: Limits): number {
+  const share = (split ?? 0) / whole;
+  // Without a stable side only `max_latency` says what is usual. Whatever came within that time may still wait.
+  if (share === 1 || stable.requests < requestsMin)
+    return maxLatencyMs === null ? begun : begun * (slowRate + maxLatencyMs / Math.max(1, elapsedMs));
+  // The stable side also answers what it was sent before the stage, at a larger share. So its own count can be too high a base.
+  const ratio = Math.max(begun / begunOf(stable), share / (1 - share));
+  return Math.max(begun * errorRateMin, 2 * (hungOf(stable) + hungByChance) * ratio);
+}
 
 function exceeds(traffic: Traffic, { maxErrorRate, maxLatencyMs }: Limits): boolean {
   const { requests, errors, slow } = countsOf(traffic, boundFrom(maxLatencyMs));

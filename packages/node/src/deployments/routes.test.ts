@@ -2,6 +2,8 @@
 import { expect, it } from "vitest";
 import { FeatureLevelRaised } from "@aether/core/cluster/events";
 import { theCluster } from "@aether/core/cluster/state";
+import { routing } from "@aether/core/routing/routing";
+import type { RoutingView } from "@aether/core/routing/spec";
 import { noTraffic, type SideReading } from "@aether/core/routing/traffic";
 import { deployments } from "@aether/core/deployment/state";
 import { StageMeter } from "./stage-meter.ts";
@@ -37,4 +39,42 @@ it("a stage sums the requests that ended without an answer, and takes those that
     [1, 7],
     [6, 2],
   ]);
+});
+
+it.each([
+  ["at its first step", ""],
+  ["at a large step", "deployment.steps = [{ percent = 90 }]"],
+  ["in its hold, by max_latency", 'deployment.steps = [{ percent = 100 }]\ndeployment.max_latency = "1s"'],
+])("a canary that hangs on every fifth request is rolled back %s", async (_when, keys) => {
+  const site = await servingSite();
+  await site.deploy(serviceText(2, keys, "hangs"), "canary");
+  await site.pass(60_000);
+  expect([site.split(), site.deployment("web.2")]).toMatchObject([
+    "web-r1 100% ×4",
+    { state: "rolled-back", reason: expect.stringMatching(/^worse twice in a row: .* have got no answer/) },
+  ]);
+});
+
+it.each([
+  ["long polls, while the last ones of the stable side end", "20s", "deployment.steps = [{ percent = 100 }]"],
+  ["long polls, after a large step", "40s", "deployment.steps = [{ percent = 90 }]"],
+  ["answers that take nearly its max_latency", "4s", 'deployment.steps = [{ percent = 100 }]\ndeployment.max_latency = "10s"'],
+])("a release is not taken to hang for %s", async (_what, latency, keys) => {
+  const site = await servingSite(serviceText(1, "", keys.includes("max_latency") ? "0" : latency));
+  await site.pass(40_000);
+  await site.deploy(serviceText(2, keys, latency), "canary");
+  await site.pass(60_000);
+  expect(site.deployment("web.2").state).not.toMatch(/^roll/);
+});
+
+it("an entrance is told a service's check once, and only to connect where that is large", async () => {
+  const viewOf = async (bytes: number) => {
+    const check = `health = { path = "/up", headers = { X-Probe = "${"x".repeat(bytes)}" } }`;
+    const { world } = await servingSite(serviceText(1, check));
+    return (routing.view?.render(world.get("routing", "web")?.row, 6, world) as RoutingView | undefined)?.checks;
+  };
+  const [small, large] = [await viewOf(100), await viewOf(4_000)];
+  expect(small).toMatchObject([{ path: "/up", headers: { Host: "web.example.com", "X-Probe": "x".repeat(100) } }]);
+  expect(Object.keys(small?.[0]?.ports ?? {})).toHaveLength(4);
+  expect(large).toEqual([{ timeoutMs: small?.[0]?.timeoutMs, ports: small?.[0]?.ports }]);
 });

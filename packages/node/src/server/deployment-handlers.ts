@@ -20,6 +20,8 @@ export const deploymentHandlers: readonly Handler<WorldParts & AgentParts>[] = [
     const meter = new StageMeter(world, deployment);
     const [readings = []] = await readStages(world, (question) => d.agents.ask(question), [deployment]);
     const { stable, candidate } = meter.advance(readings);
-    return { judgement: isEvidence(world, deployment, readings) ? judge(stable, candidate, limitsOf(deployment.row)) : null };
+    return {
+      judgement: isEvidence(world, deployment, readings) ? judge(stable, candidate, limitsOf(deployment.row, Date.now())) : null,
+    };
   }),
 ];

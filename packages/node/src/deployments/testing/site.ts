@@ -13,7 +13,7 @@ import { placements } from "@aether/core/placement/state";
 import { serviceOf } from "@aether/core/release/release";
 import type { Routing } from "@aether/core/routing/spec";
 import { routings } from "@aether/core/routing/state";
-import { addTraffic, latencyBucket, noTraffic, type SideReading } from "@aether/core/routing/traffic";
+import { addTraffic, latencyBucket, noTraffic, type SideReading, type Traffic } from "@aether/core/routing/traffic";
 import { toSpec } from "@aether/core/workload-file/to-spec";
 import { workloads } from "@aether/core/workload/state";
 import { Market } from "../../auctions/testing/market.ts";
@@ -24,7 +24,7 @@ import { serviceController } from "../service-controller.ts";
 
 const tickMs = 100;
 
-/** `FAULT` is an error rate, or "slow". */
+/** `FAULT` is an error rate; "slow"; "hangs", for every fifth request; or how long each answer takes, such as "20s". */
 export const serviceText = (release: number, more = "", fault = "0", name = "web"): string =>
   `[[services]]\nname = "${name}"\ncommand = ["shop"]\ninstances = 4\ncpu = 0.1\nroutes = [{ host = "${name}.example.com" }]\n` +
   `environment = { RELEASE = "${release}", FAULT = "${fault}" }\n${more}\n`;
@@ -39,6 +39,8 @@ export class Site extends Market {
   readonly busy = new Set<string>();
   readonly #tables = new Map<string, Routing>();
   readonly #counts = new Map<string, SideReading>();
+  /** Requests that are still to be answered. */
+  #waiting: { routing: string; side: string; requests: number; dueAt: number; latencyMs: number }[] = [];
 
   constructor() {
     super("a1", "a2", "edge");
@@ -133,6 +135,7 @@ export class Site extends Market {
   #tick(): void {
     this.clock.after(tickMs, () => this.#tick());
     for (const [routing, { sides }] of this.#tables) for (const side of sides) this.#visit(routing, side);
+    this.#answer();
     if (this.isLate) return;
     for (const id of this.#tables.keys()) if (this.world.get(routings, id) === undefined) this.#tables.delete(id);
     for (const { id, row } of Array.from(this.world.all(routings))) {
@@ -147,9 +150,24 @@ export class Site extends Market {
 
   #visit(routing: string, { name: side, weight }: Routing["sides"][number]): void {
     const fault = this.world.get(workloads, side)?.row.spec.template.environment["FAULT"];
-    const requests = (this.requestsPerS * (tickMs / 1_000) * weight) / 10_000;
-    const latency = noTraffic.latency.with(latencyBucket(fault === "slow" ? 300 : 4), requests);
-    const traffic = { ...noTraffic, requests, errors: requests * (Number(fault) || 0), latency };
+    const asked = (this.requestsPerS * (tickMs / 1_000) * weight) / 10_000;
+    const latencyMs = 1_000 * Number(/^(\d+)s$/.exec(fault ?? "")?.[1] ?? 0);
+    if (latencyMs > 0) this.#waiting.push({ routing, side, requests: asked, dueAt: this.clock.now() + latencyMs, latencyMs });
+    const waiting = latencyMs > 0 ? asked : fault === "hangs" ? asked / 5 : 0;
+    const requests = asked - waiting;
+    this.#count(routing, side, requests, fault === "slow" ? 300 : 4, { errors: requests * (Number(fault) || 0), waiting });
+  }
+
+  #answer(): void {
+    const { due = [], later = [] } = Object.groupBy(this.#waiting, ({ dueAt }) => (dueAt <= this.clock.now() ? "due" : "later"));
+    this.#waiting = later;
+    for (const { routing, side, requests, latencyMs } of due)
+      this.#count(routing, side, requests, latencyMs, { waiting: -requests });
+  }
+
+  #count(routing: string, side: string, requests: number, latencyMs: number, more: Partial<Traffic>): void {
+    const latency = noTraffic.latency.with(latencyBucket(latencyMs), requests);
+    const traffic = { ...noTraffic, requests, latency, unanswered: 0, ...more };
     this.#counts.set(side, { routing, side, series: "a", ...addTraffic(this.#counts.get(side) ?? noTraffic, traffic) });
   }
 
@@ -159,6 +177,7 @@ export class Site extends Market {
       requests: Math.floor(each.requests),
       errors: Math.floor(each.errors),
       latency: each.latency.map(Math.floor),
+      waiting: Math.max(0, Math.round(each.waiting ?? 0)),
     }));
   }
 }
