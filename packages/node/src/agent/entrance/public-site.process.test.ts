@@ -421,16 +421,17 @@ function busyGrpc(s: Site): void {
     onTestFinished(() => a.kill());
     const side = { ...sideOf("r1", 10_000, a), http2: true } as const;
     await s.rig.route("cut", routingOf([side], { routes: [{ host: "rpc.test", path: "/" }] }));
-    const session = connectHttp2(`http://127.0.0.1:${s.rig.settings.httpPort}`).on("error", () => undefined);
-    const client = new AbortController();
+    const open = () => connectHttp2(`http://127.0.0.1:${s.rig.settings.httpPort}`).on("error", () => undefined);
+    const [session, dropped, client] = [open(), open(), new AbortController()];
     const ends = [
       [() => client.abort(), 0],
+      [() => dropped.destroy(), 0],
       [() => a.hung.at(-1)?.end(), 0],
       [() => a.hung.at(-1)?.destroy(new Error("it has failed")), 1],
       [() => a.kill(), 2],
     ] as const;
     for (const [at, [end, errors]] of ends.entries()) {
-      const call = callGrpc(session, "Watch", "", at === 0 ? client.signal : undefined);
+      const call = callGrpc(at === 1 ? dropped : session, "Watch", "", at === 0 ? client.signal : undefined);
       await expect.poll(async () => [a.hung.length, await s.traffic("cut", "r1")]).toMatchObject([at + 1, { waiting: 0 }]);
       end();
       await call;

@@ -39,11 +39,20 @@ function Status:start_analyze(txn, channel)
     free[1] = slots
   end
   self.slot = table.remove(free)
+  self.request = channel
   txn:set_var("txn.slot", self.slot)
 end
 
+-- The instance has cut the stream if its side is closed while the client's is open.
+function Status:count_cut(txn, answer)
+  if not self.awaited or answer:may_recv() or not self.request:may_recv() then return end
+  self.awaited = false
+  txn.f:sc0_inc_gpc0()
+end
+
 -- A call that is cancelled while it connects spoils its connection for the next.
-function Status:end_analyze()
+function Status:end_analyze(txn, channel)
+  if channel:is_resp() then self:count_cut(txn, channel) end
   if self.answered then free[#free + 1] = self.slot end
   self.slot = nil
 end
@@ -53,19 +62,19 @@ function Status:http_headers(txn, message)
   self.answered = true
   local f = txn.f
   if tostring(f:res_hdr("content-type")):find("^application/grpc") and f:res_hdr_cnt("grpc-status") == 0 and f:status() == 200 then
+    self.awaited = true
     filter.register_data_filter(self, message.channel)
   end
 end
 
 function Status:http_payload(txn, message)
-  if self.seen then return end
+  if not self.awaited then return end
   local f = txn.f
   local tail = f:internal_htx_blk_type("tail")
-  -- An empty buffer that takes nothing more: the instance has cut the stream. A client that leaves does not close this side first.
-  local cut = tail == "HTX_BLK_UNUSED" and not message:may_recv()
-  if not cut and tail ~= "HTX_BLK_EOT" then return end
-  self.seen = true
-  if cut then f:sc0_inc_gpc0() return end
+  -- Only an empty buffer shows that: a full one receives nothing either.
+  if tail == "HTX_BLK_UNUSED" then self:count_cut(txn, message) end
+  if tail ~= "HTX_BLK_EOT" then return end
+  self.awaited = false
   for at = 0, f:internal_htx_size() // 8 do
     local kind = f:internal_htx_blk_type(tostring(at))
     if kind == "HTX_BLK_EOT" then return end
