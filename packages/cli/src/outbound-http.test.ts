@@ -85,7 +85,7 @@ const callers: readonly (readonly [string, string, () => Promise<unknown>])[] = 
     () => {
       const transport = makeHttpTransport(undefined, ca);
       const request = { method: "GET", url: new URL(`${url()}/v1/servers`), headers: {}, body: null } as const;
-      return transport.send(request, signal).finally(transport.close);
+      return transport.send(request, signal).finally(() => void transport.close());
     },
   ],
   [

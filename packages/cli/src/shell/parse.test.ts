@@ -146,7 +146,7 @@ describe("a command line", () => {
     const help = renderHelp([], commands, groups);
     const listed = [...help.matchAll(/^ {2}([a-z-]+) {2,}[A-Z]/gm)].map(([, word]) => word);
     expect(listed.slice(0, 4)).toEqual(["run", "deploy", "logs", "dashboard"]);
-    expect(listed.toSorted()).toEqual(nextWords([], commands, groups).toSorted());
+    expect(listed.map(String).toSorted()).toEqual(nextWords([], commands, groups).toSorted());
   });
 
   it("asks for help with --help at every level, also where something else is missing", () => {

@@ -50,7 +50,8 @@ it("a refused secret ID is not tried again for an hour, so Vault does not lock t
 });
 
 it("a login that is denied names the lockout, and works as soon as that is lifted", async () => {
-  const vault = Object.assign(await vaultWithWord(), { namespace: "denies" as string | undefined });
+  const denying: { namespace: string | undefined } = { namespace: "denies" };
+  const vault = Object.assign(await vaultWithWord(), denying);
   const read = readerOf(vault);
   expect(await read(...word)).toContain("vault write -f sys/locked-users/MOUNT_ACCESSOR/unlock/ROLE_ID");
   vault.namespace = undefined;

@@ -17,7 +17,7 @@ const made = (text: string) => withMemberRoles(written(text), undefined);
 const applied = (cluster: unknown, text: string) => withMemberRoles(written(text), cluster);
 const changes = (cluster: unknown, text: string) =>
   compareConfigurations(cluster, applied(cluster, text)).map(
-    ({ key, wanted, change }) => `${key} ${String(wanted)} ${String(change)}`,
+    ({ key, wanted, change }) => `${key} ${String(wanted)} ${typeof change === "string" ? change : JSON.stringify(change)}`,
   );
 
 describe("the members of a new cluster", () => {

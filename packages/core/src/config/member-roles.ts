@@ -30,7 +30,8 @@ export function memberRolesIn(configuration: unknown): MemberRoles {
 export function withMemberRoles(wanted: unknown, inForce: unknown): unknown {
   const { members: said = {}, ...others } = (wanted ?? {}) as NonNullable<Stored>;
   const isNew = inForce === undefined;
-  const kept = isNew ? { agents: true, entrances: true } : ((inForce as Stored)?.members ?? {});
+  const before = (inForce ?? {}) as NonNullable<Stored>;
+  const kept = isNew ? { agents: true, entrances: true } : (before.members ?? {});
   // Where `[local] member_agents` is the only key for agents, it stays so: taking it out of the file turns them off.
   const ofOlderKey = isNew || kept.agents === undefined ? undefined : true;
   const filled = {

@@ -104,5 +104,5 @@ const hexOf = (wwn: string): string =>
 function overlapOf(model: string, text: string): number {
   const [shown, wanted] = [udevText(model), udevText(text)];
   if (model.length < cutModelChars) return shown === wanted ? shown.length : -1;
-  return [...shown].map((_, at) => shown.slice(at)).find((end) => wanted.startsWith(end))?.length ?? -1;
+  return Array.from({ length: shown.length }, (_, at) => shown.slice(at)).find((end) => wanted.startsWith(end))?.length ?? -1;
 }

@@ -62,7 +62,7 @@ function lapses(failure: (leader: Member, followers: readonly Member[]) => void)
     clock,
     random: () => (seed = (seed * 48_271) % 2_147_483_647) / 2_147_483_647,
     dial: (address, _identity, events) => members.get(address)!.dial(events),
-  } as AgentPorts;
+  };
   const boxes = Array.from({ length: fleet }, (_, n) => {
     const box = { needsLease: n % 5 === 0, until: Infinity, hasLapsed: false };
     const uplink = new Uplink(ports, {

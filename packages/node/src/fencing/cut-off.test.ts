@@ -20,7 +20,7 @@ const setLevels = (...levels: object[]) => r.must("SetFenceLevels", "a1", { leve
 
 /** By what its node is told, which must be what an operator is shown. */
 function does(name: string): string {
-  const [{ placement = "", whenCutOff } = {}] = r.show(name).instances;
+  const { placement, whenCutOff } = r.show(name).instances[0]!;
   const { template } = placementView.render(r.world.get(placements, placement)!.row, 6, r.world) as { template: Template };
   expect(whenCutOff).toBe(needsLease(template) ? "stop" : "run");
   return whenCutOff!;

@@ -14,7 +14,7 @@ it("asks only nodes that run a caller of the service and have a relay, and leave
   site.reportAgent("a2", { version: "0.5.0", level: 5 });
   site.reportAgent("edge", { version: "0.6.0", level: 6 });
   const sides = [{ ...noTraffic, routing: "api", side: "api-r1", series: "a" }];
-  const read = (body: unknown) => readRelays(site.world, async ({ names = [] }) => names.map((name) => ({ name, body })), "api");
+  const read = (body: unknown) => readRelays(site.world, async ({ names }) => names.map((name) => ({ name, body })), "api");
   expect(await read(sides)).toEqual([{ entrance: "a1", sides }]);
   expect(await read([{ ...sides[0], errors: -1 }])).toEqual([]);
 });

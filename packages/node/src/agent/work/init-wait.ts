@@ -13,7 +13,7 @@ const awaitsInit = ({ init, kind }: Template): boolean => init !== undefined && 
 export const isReadyAtStart = (template: Template): boolean => !hasCheck(template) && !awaitsInit(template);
 
 /** `watchHealth`, from the end of init on. */
-export const watchAfterInit: typeof watchHealth = (ports, task, record, onVerdict, onStatus = () => undefined) => {
+export const watchAfterInit: typeof watchHealth = (ports, task, record, onVerdict, onStatus) => {
   if (!awaitsInit(task.template) || record.readyAt !== null) return watchHealth(ports, task, record, onVerdict, onStatus);
   const { clock } = ports;
   let [isCancelled, isTold] = [false, false];
@@ -24,12 +24,12 @@ export const watchAfterInit: typeof watchHealth = (ports, task, record, onVerdic
       cancel = clock.after(lookMs, () => void look());
       if (isTold || clock.now() - record.startAt < quietMs) return;
       isTold = true;
-      onStatus({ health: "unknown", message: "its init runs" });
+      onStatus?.({ health: "unknown", message: "its init runs" });
     } else if (hasCheck(task.template)) {
-      if (isTold) onStatus({ health: record.report.health, message: "" });
+      if (isTold) onStatus?.({ health: record.report.health, message: "" });
       cancel = watchHealth(ports, task, { ...record, startAt: clock.now() }, onVerdict, onStatus);
     } else {
-      onStatus({ health: "unchecked", message: "" });
+      onStatus?.({ health: "unchecked", message: "" });
       onVerdict(null);
     }
   };

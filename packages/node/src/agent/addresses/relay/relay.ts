@@ -66,7 +66,7 @@ export class Relay {
     const faults: string[] = [];
     for (const [key, forward] of wanted) {
       const news = { forward, sources: rangesOf(forward.subnets) };
-      const listener = Object.assign(this.#listeners.get(key) ?? { ...news, targets: new Targets() }, news) as Listener;
+      const listener = Object.assign(this.#listeners.get(key) ?? { ...news, targets: new Targets() }, news);
       listener.targets.set(forward.sides);
       try {
         listener.close ??= await listen(listener, this.counters);

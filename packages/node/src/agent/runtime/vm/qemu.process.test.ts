@@ -152,7 +152,8 @@ describe.skipIf(!canRunGuests)("QEMU", () => {
     vi.stubEnv("AETHER_VM_NETWORK", "");
     onTestFinished(async () => {
       vi.stubEnv("AETHER_VM_NETWORK", "isolated");
-      await Promise.all([rig.addresses.close(), resolver.close(), server.close()]);
+      server.close();
+      await Promise.all([rig.addresses.close(), resolver.close()]);
       await clearAddresses(dataDir);
     });
     await rig.set("api", "http", [[10_000, { host: "127.0.0.1", port: (server.address() as AddressInfo).port }]]);
