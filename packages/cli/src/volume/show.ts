@@ -21,7 +21,10 @@ export const run: Run = (call, shell) =>
       volume: id,
       state: stateText(volume),
       node,
-      "may be newer": volume.rival === undefined ? "" : `on ${volume.rival}; aether volume choose ${id} ${volume.rival}`,
+      newer:
+        volume.rival === undefined
+          ? ""
+          : `perhaps on ${volume.rival}; to go on there: aether volume choose ${id} ${volume.rival}`,
       driver,
       location: volume.location ?? "",
       writer: volume.workload ?? "",

@@ -77,8 +77,10 @@ export function omissionIn(line: string): Omission | null {
 const keysRefused =
   /^(?:Stat\(<config\/>\)|Fatal: unable to open config).*(?:Access Key Id you provided does not exist|signature we calculated does not)/im;
 
-/** From 0.17 on restic tries such keys again for 15 minutes. */
-export const areKeysRefused = (errors: string): boolean => keysRefused.test(errors);
+const bucketMissing = /^Stat\(<config\/>\).*specified bucket does not exist/im;
+
+/** From 0.17 on restic tries again for 15 minutes after these answers. */
+export const isHopeless = (line: string): boolean => keysRefused.test(line) || bucketMissing.test(line);
 
 const remedies: readonly (readonly [RegExp, string])[] = [
   [keysRefused, "the server refuses `access_key` or `secret_key`"],
@@ -104,4 +106,5 @@ export const isLocked = (errors: string): boolean => errors.includes("repository
 
 /** restic asks "Is there a repository…" after any failure to read `config`, also that of a wrong key or a dead server. */
 export const isMissing = (errors: string): boolean =>
-  !areKeysRefused(errors) && /unable to open config file: .*(?:no such file or directory|does not exist)/i.test(errors);
+  bucketMissing.test(errors) ||
+  (!keysRefused.test(errors) && /unable to open config file: .*(?:no such file or directory|does not exist)/i.test(errors));

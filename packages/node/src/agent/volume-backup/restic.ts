@@ -10,7 +10,7 @@ import { lackOfProgram } from "../runtime/process.ts";
 import { toolEnvironment } from "../runtime/tool.ts";
 import { textIn } from "../telemetry/reading.ts";
 import { writeSparse } from "./holes.ts";
-import { areKeysRefused, faultIn, isLocked, isMissing, storedIn, type Stored } from "./restic-output.ts";
+import { faultIn, isHopeless, isLocked, isMissing, storedIn, type Stored } from "./restic-output.ts";
 
 export interface ResticSetting {
   readonly repository: Repository;
@@ -168,7 +168,7 @@ export class Restic {
     };
     child.stderr.setEncoding("utf8").on("data", (text: string) => (errors = (errors + text).slice(-errorCharsMax)));
     createInterface({ input: child.stderr }).on("line", (line) =>
-      areKeysRefused(line) && !child.killed ? end() : onErrorLine?.(line),
+      words[0] !== "init" && isHopeless(line) && !child.killed ? end() : onErrorLine?.(line),
     );
     const written = into === undefined ? null : writeSparse(child.stdout, into);
     if (onLine) createInterface({ input: child.stdout }).on("line", onLine);
