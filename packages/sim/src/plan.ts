@@ -4,6 +4,7 @@ import type { NetworkFaults } from "./net/network.ts";
 import { agentFaultKinds, besideAgents, drawAgents, hasAgents, type AgentsPlan } from "./plan-agents.ts";
 import { forAlerts } from "./plan-alerts.ts";
 import { besideFences, drawFences, fenceFaultKinds, type FencesPlan } from "./plan-fences.ts";
+import { outageFaultKinds, withOutages, type OutagesPlan } from "./plan-outages.ts";
 import { withUpgrade, type UpgradePlan } from "./plan-upgrade.ts";
 import { drawWorkloads, hasWorkloads, workloadFaultKinds, type WorkloadsPlan } from "./plan-workloads.ts";
 import { withMachines, machineFaultKinds, type MachinesPlan } from "./plan-machines.ts";
@@ -45,6 +46,7 @@ export const faultKinds = [
   ...workloadFaultKinds,
   ...fenceFaultKinds,
   ...machineFaultKinds,
+  ...outageFaultKinds,
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
@@ -57,10 +59,13 @@ export type Defect = (typeof defects)[number];
  * faults show only where it meets itself: a half of the voters that elects, a write that ends when its entry is no more.
  */
 export const profiles = ["elections", "slowDisks", "overwrites", "snapshots"] as const;
-type AgentProfile = "agents" | "workloads" | "fences" | "deployments" | "alerts" | "machines";
+type AgentProfile = "agents" | "workloads" | "fences" | "deployments" | "alerts" | "machines" | "outages" | "everything";
 export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | AgentProfile | "none";
 
-export interface RunOptions {
+/** No seed draws these profiles by itself. */
+type Asked = Partial<Record<Exclude<AgentProfile, "agents" | "workloads">, boolean>>;
+
+export interface RunOptions extends Readonly<Asked> {
   readonly seed: number;
   /** Length of the safety phase in virtual milliseconds. */
   readonly forMs?: number;
@@ -72,11 +77,6 @@ export interface RunOptions {
   readonly agents?: boolean;
   /** The same for `workloads`. The seed decides only if `agents` is not given. */
   readonly workloads?: boolean;
-  /** These four are profiles that no seed draws by itself. */
-  readonly fences?: boolean;
-  readonly deployments?: boolean;
-  readonly alerts?: boolean;
-  readonly machines?: boolean;
   /** Taken as it is in place of what the seed would draw; `forMs` alone stands over it. */
   readonly plan?: PinnedPlan;
 }
@@ -150,6 +150,7 @@ export interface Plan extends ServicesPlan {
   readonly workloads?: WorkloadsPlan;
   readonly fences?: FencesPlan;
   readonly machines?: MachinesPlan;
+  readonly outages?: OutagesPlan;
 }
 
 const sizes = [1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 7];
@@ -165,6 +166,8 @@ export function drawPlan(options: RunOptions): Plan {
   if (options.plan !== undefined) return pinned(options.plan, options.forMs);
   if (options.mixed === true) return withUpgrade(drawPlan({ ...options, mixed: false, agents: false }), options.forMs);
   const [{ seed }, off] = [options, leaveOut(options.without ?? [])];
+  if (options.outages === true || options.everything === true)
+    return withOutages(withWorkloads({ ...options, outages: false, everything: false }, off), options, off);
   if (options.alerts === true) return forAlerts(withAgents({ ...options, alerts: false }, drawAgents(seed, off)), options.forMs);
   if (options.machines === true) return withMachines(withAgents({ ...options, machines: false }, drawAgents(seed, off)), off);
   const carries = options.workloads ?? (options.agents === undefined && hasWorkloads(seed));
@@ -173,12 +176,7 @@ export function drawPlan(options: RunOptions): Plan {
   const draw = makeStream(seed, "mood");
   const profile: WorkloadProfile = draw.chance(0.5) ? "none" : draw.pick(profiles);
   const rare = { pairs: 0, changesInARow: 0, oldDisksAlone: off("partition", 0.4) };
-  const plan: Plan = {
-    ...drawCommon(options, off),
-    ...drawServices(seed, off),
-    ...rare,
-    profile: "none",
-  };
+  const plan: Plan = { ...drawCommon(options, off), ...drawServices(seed, off), ...rare, profile: "none" };
   if (profile !== "none") return { ...plan, profile, ...inProfile[profile](plan, draw, off) };
   const pairs = makeStream(seed, "mood/pairs");
   if (pairs.chance(0.2)) return { ...plan, profile: "pairs", ...inPairs(plan, pairs, off) };

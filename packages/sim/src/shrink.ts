@@ -49,6 +49,8 @@ export function commandFor({
   deployments,
   alerts,
   machines,
+  outages,
+  everything,
 }: RunOptions): string {
   const parts = [`npm run sim -- --seed ${seed}`];
   if (mixed === true) parts.push("--mixed");
@@ -58,6 +60,8 @@ export function commandFor({
   if (deployments === true) parts.push("--deployments");
   if (alerts === true) parts.push("--alerts");
   if (machines === true) parts.push("--machines");
+  if (outages === true) parts.push("--outages");
+  if (everything === true) parts.push("--everything");
   if (forMs !== undefined) parts.push(`--for ${forMs}`);
   if (without.length > 0) parts.push(`--without ${without.join()}`);
   if (defect !== undefined) parts.push(`--defect ${defect}`);

@@ -7,7 +7,8 @@ import { readRegression, writeRegression } from "./regressions.ts";
 import { commitOf } from "./soak/record.ts";
 import { runProgram } from "./program.ts";
 
-const usage = `usage: npm run sim -- --seed N [--mixed | --agents | --workloads | --fences | --deployments | --alerts | --machines]
+const usage = `usage: npm run sim -- --seed N
+                   [--mixed | --agents | --workloads | --fences | --deployments | --alerts | --machines | --outages | --everything]
                    [--timeline] [--for MS] [--without KIND,KIND]
                       [--defect NAME] [--pin FILE]
        npm run sim -- --plan FILE [--timeline] [--for MS]
@@ -19,6 +20,8 @@ const usage = `usage: npm run sim -- --seed N [--mixed | --agents | --workloads 
   --deployments     an application is released through late proxies
   --alerts          alerts are judged and sent
   --machines        bare machines are installed, reinstalled and rescued
+  --outages         routes, names and secrets go on while the members are away for minutes
+  --everything      outages, workloads, fences and alerts at once
   --plan FILE       the run pinned in this file (packages/sim/regressions holds some)
   --pin FILE        write the run's plan to this new file if it is broken, to be simulated again when seeds have moved
   --found TEXT      with --pin: what was wrong, for the next reader
@@ -51,6 +54,8 @@ function parse(): Options {
       deployments: { type: "boolean", default: false },
       alerts: { type: "boolean", default: false },
       machines: { type: "boolean", default: false },
+      outages: { type: "boolean", default: false },
+      everything: { type: "boolean", default: false },
       for: { type: "string" },
       without: { type: "string", default: "" },
       defect: { type: "string" },
@@ -61,10 +66,8 @@ function parse(): Options {
   const without = values.without.split(",").filter((kind) => kind !== "");
   const forMs = values.for === undefined ? undefined : Number(values.for);
   if ((values.seed === undefined) === (plan === undefined)) throw new Error("say --seed or --plan");
-  if (
-    values.mixed &&
-    (values.agents || values.workloads || values.fences || values.deployments || values.alerts || values.machines)
-  )
+  const { agents, workloads, fences, deployments, alerts, machines, outages, everything } = values;
+  if (values.mixed && (agents || workloads || fences || deployments || alerts || machines || outages || everything))
     throw new Error("say --mixed alone: the first release has no agents");
   if (!Number.isSafeInteger(seed) || seed < 0) throw new Error("--seed takes a whole number");
   if (forMs !== undefined && !(forMs >= 0)) throw new Error("--for takes milliseconds");
@@ -80,6 +83,8 @@ function parse(): Options {
     ...(values.deployments ? { deployments: true } : {}),
     ...(values.alerts ? { alerts: true } : {}),
     ...(values.machines ? { machines: true } : {}),
+    ...(outages ? { outages } : {}),
+    ...(everything ? { everything } : {}),
     without: without as FaultKind[],
     ...(plan === undefined ? {} : { plan }),
     ...(forMs === undefined ? {} : { forMs }),

@@ -6,8 +6,6 @@
 import type { NodeRow } from "@aether/core/node/state";
 import type { NodeId } from "@aether/raft/types";
 import { firstEntry } from "@aether/store/log/start";
-import { Agents } from "./agents/agents.ts";
-import { Alerts } from "./alerts/alerts.ts";
 import { rowsOf } from "./checks/restores.ts";
 import { hold, Violation } from "./checks/violation.ts";
 import { judge } from "./load/judgement.ts";
@@ -24,14 +22,11 @@ import { Client } from "./load/client.ts";
 import { Backups } from "./load/backups.ts";
 import { Restorer } from "./load/restorer.ts";
 import { FaultInjector } from "./fault-injector.ts";
-import { Deployments } from "./deployments/deployments.ts";
-import { Fences } from "./fences/fences.ts";
-import { Machines } from "./machines/machines.ts";
+import { concludeDomains, makeDomains, type Domains } from "./domains.ts";
 import { calm } from "./net/network.ts";
 import { LastDisk } from "./recovering/last-disk.ts";
 import { prefixed, sumOf } from "./counts.ts";
 import { RollingUpgrade } from "./upgrade/rolling-upgrade.ts";
-import { Workloads } from "./workloads/workloads.ts";
 import { every } from "./world/every.ts";
 import { drawPlan, type RunOptions, type Plan } from "./plan.ts";
 import type { RunReport } from "./run-report.ts";
@@ -67,12 +62,7 @@ class Simulation {
   readonly #restorers: Restorer[] = [];
   readonly #backups: Backups;
   readonly #upgrade: RollingUpgrade | null;
-  readonly #agents: Agents | null;
-  readonly #workloads: Workloads | undefined;
-  readonly #fences: Fences | undefined;
-  readonly #deployments: Deployments | undefined;
-  readonly #alerts: Alerts | undefined;
-  readonly #machines: Machines | undefined;
+  readonly #domains: Domains;
   readonly #watchers: Watcher[] = [];
   #readmitting = new Set<SimNode>();
 
@@ -81,13 +71,7 @@ class Simulation {
     this.#injector = new FaultInjector(this.cluster);
     this.#backups = new Backups(this.cluster);
     this.#upgrade = plan.upgrade === undefined ? null : new RollingUpgrade(this.cluster, plan.upgrade);
-    this.#workloads = plan.agents && plan.workloads && new Workloads(this.cluster, plan.agents, plan.workloads);
-    this.#fences = this.#workloads && plan.fences && new Fences(this.#workloads, plan.fences);
-    this.#deployments = this.#workloads && plan.profile === "deployments" ? new Deployments(this.#workloads) : undefined;
-    this.#alerts = plan.agents && plan.profile === "alerts" ? new Alerts(this.cluster, plan.agents) : undefined;
-    this.#machines = plan.agents && plan.machines && new Machines(this.cluster, plan.agents, plan.machines);
-    const workOf = (this.#deployments ?? this.#workloads)?.workOf;
-    this.#agents = plan.agents === undefined || plan.machines ? null : new Agents(this.cluster, plan.agents, workOf);
+    this.#domains = makeDomains(this.cluster);
   }
 
   async run(): Promise<void> {
@@ -101,8 +85,7 @@ class Simulation {
     this.#watch();
     const until = world.now + plan.forMs;
     this.cluster.faultsEndAt = until;
-    for (const part of [this.#injector, this.#upgrade, this.#agents, this.#workloads, this.#fences]) part?.start();
-    for (const part of [this.#deployments, this.#alerts, this.#machines]) part?.start();
+    for (const part of [this.#injector, this.#upgrade, ...Object.values(this.#domains)]) part?.start();
     await this.#pass(until, () => world.now >= until);
     this.#injector.stop();
     if (this.#upgrade !== null) this.#upgrade.resting = true;
@@ -136,12 +119,7 @@ class Simulation {
       backups: this.#backups.counts,
       cloud: this.cluster.cloud.counts,
       watch: sumOf(this.#watchers.map((watcher) => watcher.counts)),
-      agents: this.#agents?.counts,
-      workloads: this.#workloads?.counts,
-      fences: this.#fences?.counts,
-      deployments: this.#deployments?.counts,
-      alerts: this.#alerts?.counts,
-      machines: this.#machines?.counts,
+      ...Object.fromEntries(Object.entries(this.#domains).map(([name, part]) => [name, part?.counts])),
       upgrade: this.#upgrade?.counts,
     });
   }
@@ -288,9 +266,7 @@ class Simulation {
       const settled = every(500, cluster.world, () => met() && wrong().length === 0);
       return this.#must(rule, limits.agents, settled, () => wrong().join("; "));
     };
-    await this.#fences?.conclude(settle);
-    if (this.#agents !== null) await settle("agents settle after the faults", () => this.#agents?.unsettled() ?? []);
-    for (const part of [this.#machines, this.#alerts, this.#deployments, this.#workloads]) await part?.conclude(settle);
+    await concludeDomains(this.#domains, settle);
     const loads = [...this.#clients, ...this.#restorers];
     for (const load of loads) load.resting = true;
     await this.#must("clients come to an end", limits.drain, () => loads.every(({ busy }) => !busy));

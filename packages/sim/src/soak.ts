@@ -12,7 +12,8 @@ import { commitOf, machineLine, putRecord, readRecords, soakPage, soakRecords } 
 import { runOf, Soak } from "./soak/soak.ts";
 import { runProgram } from "./program.ts";
 
-const usage = `usage: npm run soak -- [--minutes M] [--runs N] [--mixed | --agents | --workloads | --fences | --deployments | --alerts | --machines]
+const usage = `usage: npm run soak -- [--minutes M] [--runs N]
+                       [--mixed | --agents | --workloads | --fences | --deployments | --alerts | --machines | --outages | --everything]
                        [--from SEED] [--cores N] [--keep-going] [--record FILE]
        npm run soak -- --page
   --minutes M    how long
@@ -24,6 +25,8 @@ const usage = `usage: npm run soak -- [--minutes M] [--runs N] [--mixed | --agen
   --deployments  only runs in which an application is released
   --alerts       only runs in which alerts are judged and sent
   --machines     only runs in which bare machines are installed
+  --outages      only runs in which the members are away for minutes
+  --everything   only runs with outages, workloads, fences and alerts at once
   --from SEED    the first seed (default: from the time of day, so that every soak tries other seeds)
   --cores N      runs at a time (default: all cores)
   --keep-going   do not end at the first broken run: list the seeds of all
@@ -51,6 +54,8 @@ function parse() {
       deployments: flag,
       alerts: flag,
       machines: flag,
+      outages: flag,
+      everything: flag,
       lives: text,
     },
   });
@@ -60,10 +65,8 @@ function parse() {
     if (value === otherwise || (Number.isSafeInteger(value) && value >= least && value <= most)) return value;
     throw new Error(`--${name} takes a whole number from ${least} to ${most}`);
   };
-  if (
-    values.mixed &&
-    (values.agents || values.workloads || values.fences || values.deployments || values.alerts || values.machines)
-  )
+  const { agents, workloads, fences, deployments, alerts, machines, outages, everything } = values;
+  if (values.mixed && (agents || workloads || fences || deployments || alerts || machines || outages || everything))
     throw new Error("say --mixed alone: the first release has no agents");
   const minutes = Number(values.minutes ?? Infinity);
   if (!(minutes > 0)) throw new Error("--minutes takes a number above 0");
@@ -78,6 +81,8 @@ function parse() {
     deployments: values.deployments,
     alerts: values.alerts,
     machines: values.machines,
+    outages,
+    everything,
     minutes,
     runs,
     from: whole("from", 0, 1e15, Date.now()),

@@ -18,7 +18,7 @@ export interface WorkHost extends Pick<AgentPorts, "boot" | "clock" | "log"> {
   readonly onChange: () => void;
 }
 
-export type BoxWork = Required<Pick<AgentPorts, "work" | "topics">>;
+export type BoxWork = Required<Pick<AgentPorts, "work" | "topics">> & Pick<AgentPorts, "onBroadcast" | "onHorizon">;
 
 export interface BoxPorts {
   /** In runs with workloads. The jobs then only keep track of the lease. */
@@ -185,7 +185,7 @@ export class Box {
       write: (change) => this.#write(process, change),
       onChange: () => void this.#after(0, process, () => agent.report()),
     };
-    const { work, topics = new Map() } = this.#p.workOf?.(this, host) ?? {};
+    const { work, topics = new Map(), ...hooks } = this.#p.workOf?.(this, host) ?? {};
     [this.#work, this.actsSince] = [work, world.now];
     const onEnd = (ending: Ending): void => {
       if (work === undefined || work.observe().running.length === 0) this.retire(`ends: ${ending}`);
@@ -208,6 +208,7 @@ export class Box {
       saveView: (view) => this.#save(process, { view }),
       telemetry: () => undefined,
       topics,
+      ...hooks,
       work: { obey, observe: () => this.observe() },
       onEnd,
     };

@@ -309,7 +309,8 @@ export class Cluster {
    * Would this older image of a disk be found out by whoever is asked? So it must be, when of every membership's other voters any
    * that suffice for the rejoin check include one with a higher watermark on disk: what the product promises to catch (docs/internals/members.md).
    */
-  wouldFindOut({ member, last, term }: Image): boolean {
+  wouldFindOut({ member, last, term, votesAlone }: Image): boolean {
+    if (votesAlone) return false;
     const knows = (id: number): boolean => {
       const watermark = this.nodes.find((node) => node.member === id)?.watermarkOf(member);
       return watermark !== undefined && (watermark.index > last.index || watermark.term > term);

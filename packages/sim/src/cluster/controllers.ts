@@ -3,6 +3,7 @@ import { instances } from "@aether/core/instance/state";
 import type { OpenSwitch } from "@aether/node/fencing/power-switch";
 import type { LeaderDutiesOptions } from "@aether/node/controllers/leader-duties";
 import { makeRefusalLedger, type RefusalLedger } from "@aether/node/gateway/refusals";
+import { endpointController, type EndpointPorts } from "@aether/node/names/endpoint-controller";
 import { makeLog } from "@aether/node/process/log";
 import { Liveness } from "@aether/node/sessions/liveness";
 import { clusterId, clusterName } from "../world/names.ts";
@@ -41,6 +42,7 @@ export function startControllers(parts: StartParts, running: Running): void {
   const liveness = new Liveness({ store, gateway: running.gateway, timers: clock });
   cluster.onRuns(parts, running, liveness);
   const otherSwitch: OpenSwitch = cluster.switchesOf?.(parts.process) ?? (() => Promise.reject(new Error("no switch answers")));
+  const askAgents: EndpointPorts["askAgents"] = (question) => cluster.askAgents(parts, question);
   node.build.startControllers({
     openSwitch: async (name, level, signal) =>
       level.type === "provider" && store.world.get(instances, name) !== undefined
@@ -49,7 +51,8 @@ export function startControllers(parts: StartParts, running: Running): void {
     ...options,
     liveness,
     alerts: cluster.alertsOf(parts, running),
-    askAgents: (question) => cluster.askAgents(parts, question),
+    askAgents,
+    names: cluster.plan.outages === undefined ? [] : [endpointController({ askAgents, timers: clock, log: options.log })],
     registry: node.build.registry,
     timers: clock,
     gateway: running.gateway,

@@ -44,6 +44,8 @@ export interface Image {
   readonly term: number;
   /** Rows or a snapshot had rotted by then. */
   readonly stateRotten: boolean;
+  /** It names no other voter, so it waits for nobody's word: a limit of the rejoin check. */
+  readonly votesAlone: boolean;
 }
 
 export class SimNode {
@@ -204,7 +206,8 @@ export class SimNode {
     const held = this.hardRecord();
     if (member === null || held === undefined) return;
     const { stateRotten } = this;
-    this.image = { disk: this.disk.clone(), member, last: held.last, term: held.hard.term, stateRotten };
+    const votesAlone = (this.disk.state.voters() ?? this.peerAddresses.map((peer) => peer.member)).every((id) => id === member);
+    this.image = { disk: this.disk.clone(), member, last: held.last, term: held.hard.term, stateRotten, votesAlone };
   }
 
   /** The hard state on its disk, with the end of the log that it belongs to. */

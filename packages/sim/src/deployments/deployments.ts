@@ -7,8 +7,10 @@ import { deployments, deploymentsOf } from "@aether/core/deployment/state";
 import { routings } from "@aether/core/routing/state";
 import { trafficTopic } from "@aether/core/routing/traffic";
 import { Entrance } from "@aether/node/agent/entrance/entrance";
+import type { EntrancePorts } from "@aether/node/agent/entrance/ports";
 import type { Box, BoxWork, WorkHost } from "../agents/box.ts";
 import { Scene } from "../agents/scene.ts";
+import type { Equip } from "../workloads/machine.ts";
 import { giveUp } from "../workloads/operator.ts";
 import { idsOf, placed, takesWork } from "../workloads/rows.ts";
 import type { Workloads } from "../workloads/workloads.ts";
@@ -19,7 +21,7 @@ import { DeploymentRules, type ReleaseEvent } from "./rules.ts";
 export class Deployments {
   readonly #scene: Scene;
   readonly #workloads: Workloads;
-  readonly #proxies: Proxy[] = [];
+  readonly proxies: Proxy[] = [];
 
   constructor(workloads: Workloads) {
     [this.#scene, this.#workloads] = [new Scene(workloads.scene.cluster, workloads.scene.plan), workloads];
@@ -29,16 +31,17 @@ export class Deployments {
     return this.#scene.counts;
   }
 
-  readonly workOf = (box: Box, host: WorkHost): BoxWork => {
-    const { work, topics } = this.#workloads.workOf(box, host);
-    const proxy = this.#proxies.find((each) => each.box === box) ?? new Proxy(this.#scene, box);
-    if (!this.#proxies.includes(proxy)) this.#proxies.push(proxy);
+  readonly workOf = (box: Box, host: WorkHost, equip?: Equip, checkInstance?: EntrancePorts["checkInstance"]): BoxWork => {
+    const { work, topics } = this.#workloads.workOf(box, host, equip);
+    const proxy = this.proxies.find((each) => each.box === box) ?? new Proxy(this.#scene, box);
+    if (!this.proxies.includes(proxy)) this.proxies.push(proxy);
     const address = () => Promise.resolve("192.0.2.1");
     const entrance = new Entrance({
       ...host,
       node: box.name,
       proxy: proxy.portFor(host),
       address,
+      ...(checkInstance && { checkInstance }),
       readSecret: () => Promise.resolve(""),
     });
     return {
@@ -55,7 +58,7 @@ export class Deployments {
 
   start(): void {
     const { cluster } = this.#scene;
-    const [rules, { onEntry }] = [new DeploymentRules(this.#scene, this.#proxies), cluster.history];
+    const [rules, { onEntry }] = [new DeploymentRules(this.#scene, this.proxies), cluster.history];
     cluster.history.onEntry = (events, index) => {
       onEntry(events, index);
       for (const event of events.filter(({ type }) => /^(Deployment|Routing|Service)/.test(type))) {
@@ -107,7 +110,7 @@ export class Deployments {
       (live.length === (stable === null ? 0 : total) || !hasNodes);
     if (!isRight) return [`${name} runs ${idsOf(live)}`];
     const ids = idsOf(live.toSorted((a, b) => (a.id < b.id ? -1 : 1)));
-    return this.#proxies
+    return this.proxies
       .filter(
         ({ serves, routings: own }) => serves && idsOf(own[name]?.sides.flatMap(({ instances }) => instances) ?? []) !== ids,
       )

@@ -16,12 +16,18 @@ import type { Stream } from "../world/stream.ts";
 
 export const serviceNames = ["web", "api"] as const;
 
+export const secretPath = "shop/token";
+
 export function operate(scene: Scene): void {
   const { cluster } = scene;
+  const { outages } = cluster.plan;
   const draw = cluster.stream("deployments/operator");
   const names = draw.chance(0.3) ? serviceNames : serviceNames.slice(0, 1);
   const deploy = (replace: boolean): Command =>
-    DeployApplication.of("shop", { services: names.map((name) => drawService(name, scene.count("blueprints"), draw)), replace });
+    DeployApplication.of("shop", {
+      services: names.map((name) => drawService(name, scene.count("blueprints"), draw, outages !== undefined)),
+      replace,
+    });
   const steer = (make: (id: string) => Command) => (name: string) =>
     deploymentsOf(scene.rows, name, "open").map(({ id }) => make(id));
   const orders: readonly ((name: string) => Command | readonly Command[])[] = [
@@ -39,12 +45,12 @@ export function operate(scene: Scene): void {
   ];
   const open = (): void => ["a1", "a2"].forEach((node) => cluster.order(OpenEntrance.of(node, { settings: defaultSettings })));
   scene.repeat("entrances", 0.5, open);
-  scene.repeat("deployment orders", 0.7, () =>
+  scene.repeat("deployment orders", outages?.ordersPerS ?? 0.7, () =>
     [draw.pick(orders)(draw.pick(names))].flat().forEach((command) => cluster.order(command)),
   );
 }
 
-function drawService(name: string, release: number, draw: Stream): DeclaredService {
+function drawService(name: string, release: number, draw: Stream, mayHaveSecret: boolean): DeclaredService {
   const times = {
     observe: 3_000,
     hold: draw.pick([0, 3_000]),
@@ -58,7 +64,11 @@ function drawService(name: string, release: number, draw: Stream): DeclaredServi
     { ...times, steps, batch: 50, min_requests: 20, gate: draw.chance(0.15) },
     draw.pick(Strategy.literals),
   );
-  const environment = { RELEASE: String(release), ...(draw.chance(0.25) && { FAULT: "errors" }) };
+  const environment = {
+    RELEASE: String(release),
+    ...(draw.chance(0.25) && { FAULT: "errors" }),
+    ...(mayHaveSecret && draw.chance(0.7) && { TOKEN: `\${secrets:${secretPath}}` }),
+  };
   const restart = { when: "always", attempts: null, delayMs: 500, delayMaxMs: 4_000 } as const;
   const spec = specOf({}, { ports: [{ name: "http", protocol: "http" }], environment, restart });
   const [routes, drain] = [[{ host: `${name}.example.com`, path: "/" }], { requestsMs: 3_000, connectionsMs: 3_000 }];

@@ -22,6 +22,7 @@ export class Proxy {
   #open: (Draining & { readonly endsAt: number })[] = [];
   readonly #counts = new Map<string, SideReading>();
   #countedAt = 0;
+  #slowUntil = 0;
 
   constructor(scene: Scene, box: Box) {
     [this.#scene, this.box, this.#draw] = [scene, box, scene.cluster.stream(`deployments/proxy ${box.label}`)];
@@ -35,6 +36,11 @@ export class Proxy {
     return this.#run?.until === forever;
   }
 
+  /** A call of its agent is late. */
+  get isSlow(): boolean {
+    return this.#scene.cluster.world.now < this.#slowUntil;
+  }
+
   /** Empty while it does not serve. */
   get routings(): ProxyTable["routings"] {
     return this.serves ? this.#routings : {};
@@ -45,11 +51,19 @@ export class Proxy {
     return [...Object.values(this.routings).flatMap(instancesOf), ...this.#draining().map(({ instance }) => instance)];
   }
 
+  crash(): void {
+    this.box.tell("its proxy crashes");
+    this.#scene.count("proxyCrashes");
+    this.#run = null;
+  }
+
   portFor({ clock }: WorkHost): ProxyProcess {
     const wait = (): Promise<void> => {
       const isLate = this.#scene.hasFaults && this.#draw.chance(0.08);
       if (isLate) this.#scene.count("lateProxies");
-      return new Promise((resume) => clock.after(this.#draw.around(isLate ? 4_000 : 5), resume));
+      const ms = this.#draw.around(isLate ? 4_000 : 5);
+      if (isLate) this.#slowUntil = this.#scene.cluster.world.now + ms;
+      return new Promise((resume) => clock.after(ms, resume));
     };
     return {
       running: () => (this.serves ? "builtin" : null),

@@ -1,4 +1,5 @@
-import type { Range, StateDb } from "@aether/store/events/state-db";
+import { metaKey, type Range, type StateDb } from "@aether/store/events/state-db";
+import { decodeMeta } from "@aether/store/events/state-meta";
 import type { Stream } from "../world/stream.ts";
 import { Database, keyText } from "./database.ts";
 import type { Device } from "./device.ts";
@@ -20,6 +21,17 @@ export class StateFolder {
   /** The product keeps it for forensics; here nobody looks. */
   setAside(): void {
     this.database = new Database();
+  }
+
+  /** As the rows name them. Undefined when nothing was flushed yet, or that record has rotted. */
+  voters(): readonly number[] | undefined {
+    const sealed = this.database.get(metaKey);
+    try {
+      const voters = sealed && decodeMeta(sealed).membership.voters;
+      return voters?.length === 0 ? undefined : voters;
+    } catch {
+      return undefined;
+    }
   }
 
   crash(stream: Stream): void {

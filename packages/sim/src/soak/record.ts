@@ -29,6 +29,8 @@ export interface SoakRecord {
   readonly deployments?: boolean;
   readonly alerts?: boolean;
   readonly machines?: boolean;
+  readonly outages?: boolean;
+  readonly everything?: boolean;
   /** The first seed, and the last that was begun. */
   readonly from: number;
   readonly to: number;

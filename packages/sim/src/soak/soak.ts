@@ -23,6 +23,8 @@ export interface SoakOptions {
   readonly deployments?: boolean;
   readonly alerts?: boolean;
   readonly machines?: boolean;
+  readonly outages?: boolean;
+  readonly everything?: boolean;
   readonly onBroken?: (simulation: BrokenRun) => void;
 }
 
@@ -36,7 +38,7 @@ const brokenMax = 100;
 /** A run's garbage dies young: with more room for it less is copied. */
 const resourceLimits = { maxYoungGenerationSizeMb: 64 };
 
-const profiles = ["machines", "alerts", "deployments", "fences", "workloads", "agents"] as const;
+const profiles = ["everything", "outages", "machines", "alerts", "deployments", "fences", "workloads", "agents"] as const;
 
 export function runOf(seed: number, options: Pick<SoakOptions, "mixed" | (typeof profiles)[number]>): RunOptions {
   const profile = profiles.find((name) => options[name] === true);
@@ -90,6 +92,8 @@ export class Soak {
       ...(this.#options.deployments === true ? { deployments: true } : {}),
       ...(this.#options.alerts === true ? { alerts: true } : {}),
       ...(this.#options.machines === true ? { machines: true } : {}),
+      ...(this.#options.outages === true ? { outages: true } : {}),
+      ...(this.#options.everything === true ? { everything: true } : {}),
       from: this.#options.from,
       to: this.#next - 1,
       runs: this.#runs,

@@ -20,6 +20,9 @@ import { hasProgram, offerOf } from "./specs.ts";
 export const machineOf = (rows: World, machines: readonly Machine[], node: string): Machine | undefined =>
   machines.find(({ box }) => box.key === rows.get(agents, node)?.row.key);
 
+/** Puts other ports in place of the plain ones. */
+export type Equip = (ports: WorkPorts, machine: Machine) => WorkPorts;
+
 export class Machine {
   readonly box: Box;
   readonly programs: Programs;
@@ -42,7 +45,7 @@ export class Machine {
     return deadman;
   }
 
-  supervise(host: WorkHost, beforeStart: (task: Task) => void): BoxWork {
+  supervise(host: WorkHost, beforeStart: (task: Task) => void, equip: Equip = (ports) => ports): BoxWork {
     const [{ write }, { deadman, watchdog }] = [host, this];
     const runtime = this.programs.runtimeFor(host, (task) => {
       // The deadman's gate: the agent may have hung since it looked at its lease.
@@ -75,7 +78,10 @@ export class Machine {
       checkHealth: ({ id }) => new Promise((pass) => this.programs.latest.get(id)?.hangs === false && pass()),
     };
     if (this.programs.running.length > 0) this.#scene.count("adoptions");
-    const supervisor = new Supervisor(ports, { records: [...this.records.values()], leaseUntil: deadman.leaseUntil });
+    const supervisor = new Supervisor(equip(ports, this), {
+      records: [...this.records.values()],
+      leaseUntil: deadman.leaseUntil,
+    });
     return {
       work: {
         obey: (orders) => supervisor.obey(orders),

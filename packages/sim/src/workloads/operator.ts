@@ -21,10 +21,12 @@ export function operate(scene: Scene, { ordersPerS, preemption, biddersMax }: Wo
   const { cluster } = scene;
   const draw = cluster.stream("workloads/operator");
   const share = draw.between(0.3, 0.9);
+  // There the application has services of these names.
+  const released = cluster.plan.profile === "everything" ? ["web", "api"] : [];
   const names =
     cluster.plan.profile === "fences"
       ? ["db", "lock", "web"]
-      : workloadNames.filter((name) => name === "db" || draw.chance(share));
+      : workloadNames.filter((name) => name === "db" || (draw.chance(share) && !released.includes(name)));
   const declare = (name: string): Command => DeclareWorkload.of(name, { spec: drawSpec(name, draw) });
   const setQuota = (): Command =>
     SetTenant.of(tenant, {

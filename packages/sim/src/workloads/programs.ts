@@ -44,6 +44,18 @@ export class Programs {
     return this.running.filter(isLeased);
   }
 
+  /** Those that run, by each `host:port` of theirs. */
+  get listening(): readonly (readonly [string, Program])[] {
+    return [...this.latest.values()]
+      .filter((program) => this.#runs(program))
+      .flatMap((program) => Object.values(program.task.ports).map((port) => [`${program.task.host}:${port}`, program] as const));
+  }
+
+  crash(id: string): void {
+    const program = this.latest.get(id);
+    if (program !== undefined) this.#end(program, 1);
+  }
+
   killLeased(): void {
     for (const program of this.latest.values()) if (isLeased(program.task)) this.#end(program, 137);
   }

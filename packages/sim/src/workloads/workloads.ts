@@ -10,7 +10,7 @@ import type { SimNode } from "../cluster/node.ts";
 import type { AgentsPlan } from "../plan-agents.ts";
 import type { WorkloadsPlan } from "../plan-workloads.ts";
 import { LogRules, type WorkEvent } from "./log-rules.ts";
-import { Machine } from "./machine.ts";
+import { Machine, type Equip } from "./machine.ts";
 import { giveUp, operate, purge } from "./operator.ts";
 import { isBetweenRuns, Outcome } from "./outcome.ts";
 import { ProgramRules } from "./program-rules.ts";
@@ -36,10 +36,14 @@ export class Workloads {
     return this.scene.counts;
   }
 
-  readonly workOf = (box: Box, host: WorkHost): BoxWork => {
+  readonly workOf = (box: Box, host: WorkHost, equip?: Equip): BoxWork => {
     const machine = this.machines.find((each) => each.box === box) ?? new Machine(this.scene, box);
     if (!this.machines.includes(machine)) this.machines.push(machine);
-    return machine.supervise(host, (task) => this.scene.cluster.observe(() => this.#programRules.beforeStart(machine, task)));
+    return machine.supervise(
+      host,
+      (task) => this.scene.cluster.observe(() => this.#programRules.beforeStart(machine, task)),
+      equip,
+    );
   };
 
   start(): void {
@@ -51,7 +55,7 @@ export class Workloads {
       cluster.observe(() => this.#committed(ours as WorkEvent[], index));
     };
     cluster.askAgents = (parts, question) => askAgents(parts, question).finally(this.#strikeLeader(parts.node));
-    if (cluster.plan.profile !== "deployments") operate(this.scene, this.#plan);
+    if (!["deployments", "outages"].includes(cluster.plan.profile)) operate(this.scene, this.#plan);
   }
 
   /** `must` lets time pass until the list is empty. The agents have settled. */
@@ -67,7 +71,7 @@ export class Workloads {
       const resting = schedules().filter(({ row }) => isBetweenRuns(row) && counts["WorkloadRunDue"] === runs);
       return [...outcome().gaps(), ...resting.map(({ id }) => `${id} does not come due`)];
     });
-    if (cluster.plan.profile === "fences" || cluster.plan.profile === "deployments") return;
+    if (["fences", "deployments", "outages"].includes(cluster.plan.profile)) return;
     await must("an idle cluster writes nothing", () => {
       for (const { id } of schedules()) cluster.order(StopWorkload.of(id, {}));
       return cluster.world.now < this.#lastWrite.at + idleMs ? [this.#lastWrite.what] : outcome().gaps();

@@ -1,0 +1,35 @@
+/** The parts of a run that stand on agents. The plan says which of them it has. */
+import { Agents } from "./agents/agents.ts";
+import { Alerts } from "./alerts/alerts.ts";
+import type { Cluster } from "./cluster/cluster.ts";
+import { Deployments } from "./deployments/deployments.ts";
+import { Fences } from "./fences/fences.ts";
+import { Machines } from "./machines/machines.ts";
+import { Outages } from "./outages/outages.ts";
+import { Workloads } from "./workloads/workloads.ts";
+
+export type Domains = ReturnType<typeof makeDomains>;
+
+/** In the order in which they start. Call it before the first member does. */
+export function makeDomains(cluster: Cluster) {
+  const { plan } = cluster;
+  const workloads = plan.agents && plan.workloads && new Workloads(cluster, plan.agents, plan.workloads);
+  const fences = workloads && plan.fences && new Fences(workloads, plan.fences);
+  const deployments = workloads && (plan.profile === "deployments" || plan.outages) ? new Deployments(workloads) : undefined;
+  const outages = workloads && deployments && plan.outages && new Outages(workloads, deployments, plan.outages);
+  const alerts = plan.agents && ["alerts", "everything"].includes(plan.profile) ? new Alerts(cluster, plan.agents) : undefined;
+  const machines = plan.agents && plan.machines && new Machines(cluster, plan.agents, plan.machines);
+  const workOf = (outages ?? deployments ?? workloads)?.workOf;
+  const agents = plan.agents && !plan.machines ? new Agents(cluster, plan.agents, workOf) : undefined;
+  return { agents, workloads, fences, deployments, alerts, machines, outages };
+}
+
+/** After the faults. `settle` lets time pass until the list is empty. */
+export async function concludeDomains(
+  { agents, workloads, fences, deployments, alerts, machines, outages }: Domains,
+  settle: (rule: string, wrong: () => readonly string[]) => Promise<void>,
+): Promise<void> {
+  await fences?.conclude(settle);
+  if (agents !== undefined) await settle("agents settle after the faults", () => agents.unsettled());
+  for (const part of [machines, alerts, outages, deployments, workloads]) await part?.conclude(settle);
+}
