@@ -22,9 +22,12 @@ interface Base {
   readonly agents?: AgentsPlan;
 }
 
+/** Faults come more seldom, and end as soon. */
 const slowed = <T extends object>(plan: T, times: number): T => ({
   ...plan,
-  ...Object.fromEntries(Object.entries(plan).flatMap(([name, rate]) => (name.endsWith("PerS") ? [[name, rate / times]] : []))),
+  ...Object.fromEntries(
+    Object.entries(plan).flatMap(([name, rate]) => (/(?<!heals|restarts)PerS$/.test(name) ? [[name, rate / times]] : [])),
+  ),
 });
 
 /** Every eighth run has an exile. It has few other faults, since each gap in a node's contact begins the hold of its ports anew. */

@@ -105,7 +105,12 @@ export function startRounds(cluster: Cluster, node: SimNode, process: Process, r
   };
   let busy = false;
   const tick = (): void => {
-    cluster.world.after(node.build.roundMs * (cluster.plan.profile === "fences" || cluster.plan.outages ? 5 : 1), process, "round", tick);
+    cluster.world.after(
+      node.build.roundMs * (cluster.plan.profile === "fences" || cluster.plan.outages ? 5 : 1),
+      process,
+      "round",
+      tick,
+    );
     if (busy) return;
     busy = true;
     node.build

@@ -61,7 +61,7 @@ export class Outages {
 
   #watch(): void {
     const { cluster } = this.#scene;
-    if (cluster.leader() === undefined) this.#scene.count("secondsWithoutLeader");
+    if (cluster.leader()?.node.process?.paused !== false) this.#scene.count("secondsWithoutLeader");
     cluster.observe(() => this.#rules.check());
     cluster.world.after(1_000, null, "outages", () => this.#watch());
   }

@@ -7,6 +7,7 @@ import { seal, unseal, type SealingKey } from "@aether/node/secrets/seal";
 import type { Box, WorkHost } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";
 import { insist } from "../cluster/newcomers.ts";
+import type { Running } from "../cluster/node.ts";
 import { secretPath as path } from "../deployments/operator.ts";
 
 const key: SealingKey = { id: "0123456789abcdef", cipher: Buffer.alloc(32, 1), nonce: Buffer.alloc(32, 2) };
@@ -28,7 +29,7 @@ export function fetchSecrets({ cluster }: Scene, box: Box, { clock }: WorkHost, 
       paths.map(() => outage("no member answers")),
     );
     if (cluster.world.now < Math.max(box.cutUntil.in, box.cutUntil.out)) return;
-    cluster.reach(cluster.stream("outages/secrets").pick(cluster.nodes), async ({ store, gateway }, back) => {
+    const serve = async ({ store, gateway }: Running, back: (then: () => void) => void): Promise<void> => {
       const at = await gateway.barrier(barrierMs);
       const granted = secretGrants.flatMap((grant) => grant.pathsFor(store.world, box.name));
       const answers = paths.map((one) => {
@@ -37,6 +38,8 @@ export function fetchSecrets({ cluster }: Scene, box: Box, { clock }: WorkHost, 
         return value ? { value: value.toString("base64") } : outage("no leader grants it");
       });
       back(() => end(0, answers));
-    });
+    };
+    const member = cluster.stream("outages/secrets").pick(cluster.nodes);
+    cluster.reach(member, (running, back) => void serve(running, back).catch((error: unknown) => cluster.failed(error)));
   });
 }

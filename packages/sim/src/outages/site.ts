@@ -120,10 +120,10 @@ export class Site {
   }
 
   async #inputsOf(task: Task, secrets: TaskSecrets): ReturnType<WorkPorts["resources"]["inputsOf"]> {
-    const { read, seal } = await secrets.of(staying(task));
+    const kept = await secrets.of(staying(task));
     const text = task.template.environment["TOKEN"];
-    const token = text && withSecrets(text, task.tenant, read);
-    await seal();
+    const token = text && withSecrets(text, task.tenant, kept.read);
+    await kept.seal();
     this.starts.set(task.id, { boot: this.box.boot, count: this.#scene.count("starts"), token });
     if (token !== undefined && this.#scene.cluster.leader() === undefined) this.#scene.count("startsWithCopiedSecrets");
     return { environment: {}, files: [], userData: undefined };
