@@ -144,7 +144,12 @@ describe("the loops", () => {
   it("of the leader's duties run until they are stopped", async () => {
     vi.useFakeTimers();
     const digests = { auditHead: () => ({ index: 9, chain: "ab".repeat(32) }), stateDigest: () => ({ digest: "ab".repeat(16) }) };
-    const store = { ...storeOf(readyCluster(1).world), ...digests, moment: () => ({ at: 0 }) };
+    const store = {
+      ...storeOf(readyCluster(1).world),
+      ...digests,
+      moment: () => ({ at: 0 }),
+      entries: async () => ({ entries: [] }),
+    };
     const driver = {
       status: () => ({ id: 1, last: { index: 9 }, transferee: 0, role: leader, membership: alone, progress: new Map() }),
     };

@@ -5,6 +5,8 @@ import type { RestorePlan } from "../context/api.ts";
 import { printable } from "../shell/printable.ts";
 
 const shownMax = 50;
+/** The reasons are part of a plan's digest, which members of different releases compare. So they cannot gain commands. */
+const lookAt: Readonly<Record<string, string>> = { volume: "volume show ", machine: "machine history " };
 
 /** The reason of a thing that was kept ends with its command, where there is one. */
 export function looseEndsOf(
@@ -23,7 +25,7 @@ export function looseEndsOf(
       command: "aether artifact upload FILE",
     })),
     ...kept.map(({ noun, id, why }) => {
-      const [, reason = why, command = `aether events --for ${noun}/${id}`] =
+      const [, reason = why, command = `aether ${lookAt[noun] ?? `events --for ${noun}/`}${id}`] =
         /^(.*): (aether .*?)(?: does it| changes that| brings up new ones)?$/.exec(why) ?? [];
       return { what: `${noun} ${id}: ${reason}`, command };
     }),

@@ -46,9 +46,8 @@ function restore(id: string, now: AgentRow | undefined, wanted: unknown, world?:
   if (desired.revoked && desired.key === now.key && standingOf(now) === "active")
     return [AgentRevoked.of(id, { reason: desired.reason })];
   if (desired.duty === "gone" || desired.revoked) return [];
-  if (standingOf(now) !== "active" || now.duty === "shutting-down")
-    return "it was revoked or has left, and has to join again: aether agent token create --command";
-  if (now.key !== desired.key) return `another box has this name now: aether node show ${id}`;
+  if (standingOf(now) !== "active" || now.duty === "shutting-down") return "it was revoked or has left, and has to join again";
+  if (now.key !== desired.key) return "another box has this name now";
   const events: DomainEvent[] = [];
   if (canonicalJson(now.profile) !== canonicalJson(desired.profile))
     events.push(AgentLabelled.of(id, { profile: desired.profile }));

@@ -21,9 +21,7 @@ export const machineBackup: BackupCodec<MachineRow> = {
     if (wanted === undefined) return "machines are not removed by a restore: aether machine retire MACHINE does it";
     return decoded(Kept, wanted, (kept) => {
       if (now === undefined) return [MachineRestored.of(id, kept)];
-      return isSameJson(keptOf(now), kept)
-        ? []
-        : `the machine has changed since, and a restore cannot undo that: aether machine history ${id}`;
+      return isSameJson(keptOf(now), kept) ? [] : "the machine has changed since, and a restore cannot undo that";
     });
   },
 };

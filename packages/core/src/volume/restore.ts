@@ -31,7 +31,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
   }),
   level: (wanted) => ((wanted as typeof Desired.Type).driver === "qcow2" ? VolumeLocated.level : VolumeBound.level),
   restore: (id, now, wanted) => {
-    if (now !== undefined) return `a restore never deletes or moves a volume: aether volume show ${id}`;
+    if (now !== undefined) return "a restore never deletes or moves a volume";
     return decoded(Desired, wanted, ({ used, location, options, workload, ...binding }) => [
       VolumeBound.of(id, binding),
       ...(location === undefined ? [] : [VolumeLocated.of(id, { location, ...(options !== undefined && { options }) })]),

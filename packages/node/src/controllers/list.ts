@@ -41,7 +41,7 @@ export interface ControllerPorts
   readonly liveness: NodeController;
   /** They move files and write no entries, so the simulator has none. */
   readonly artifacts?: readonly NodeController[];
-  /** The simulator has no resolvers. */
+  /** In the simulator only runs with outages have them. */
   readonly names?: readonly NodeController[];
   /** The simulator issues none. */
   readonly certificates?: NodeController;

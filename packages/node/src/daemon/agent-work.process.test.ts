@@ -120,7 +120,7 @@ describe("a process on a node", () => {
   it("fails a tcp check while nothing listens", async () => {
     show(placed("exec sleep 60", { ports: [{ name: "db", protocol: "tcp" }], health: { ...health, type: "tcp", graceMs: 0 } }));
     await reaches({ phase: "failed", health: "unhealthy" });
-    expect(report().message).toContain("ECONNREFUSED");
+    expect(report().message).toContain("nothing listens on");
   });
 
   it("gets its tenant's secrets, which reach no file on disk", async () => {
