@@ -78,7 +78,7 @@ const callers: readonly (readonly [string, string, () => Promise<unknown>])[] = 
     "GET /v1/catalog/node/aether-c-f?consistent",
     () => new ConsulSink({ url: url("http") } as never, { owner: "c/f", secret: undefined, signal }).sync([]),
   ],
-  ["a registry", "GET /v2/app/manifests/1", () => trusting(() => pinImage(`${host()}/app:1`, { HOME: folder }))],
+  ["a registry", "HEAD /v2/app/manifests/1", () => trusting(() => pinImage(`${host()}/app:1`, { HOME: folder }))],
   [
     "a cloud's API",
     "GET /v1/servers",
