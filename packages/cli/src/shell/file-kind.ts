@@ -35,6 +35,8 @@ export function refuseOtherKind(path: string, text: string, wanted: FileKind): v
   const found = Object.entries(kinds).filter(([, { keys }]) => keys.split(" ").some((key) => Object.hasOwn(parsed.tree, key)));
   const [only, second] = found;
   if (only === undefined || second !== undefined || only[0] === wanted) return;
+  // `aether apply` takes the cluster's own file too.
+  if (wanted === "fleet file" && only[0] === "cluster file") return;
   const file = printable(/^[\w./~+:@%=-]+$/.test(path) ? path : quoted(path));
   throw usage(`${path === "-" ? "standard input" : printable(path)} is a ${only[0]}, not a ${wanted}`, only[1].command(file));
 }
