@@ -16,6 +16,7 @@ const slowest = [
   "daemon/failpoints",
   "hosts/pages",
   "identity/years",
+  "journey/tutorial",
   "src/database",
   "testing/trial",
   "upgrade/first-release-cloud",
@@ -23,6 +24,7 @@ const slowest = [
   "upgrade/on-hosts",
   "upgrade/second-release",
   "upgrade/third-release",
+  "upgrade/upgrade",
   "workloads/singletons",
 ];
 const leftOut = process.env["AETHER_TESTS"] === "short" ? slowest.map((name) => `**/${name}.process.test.ts`) : [];
