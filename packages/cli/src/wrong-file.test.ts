@@ -34,9 +34,12 @@ describe("a file of the wrong kind", () => {
     "apply -f": written("fleet.toml", "[classes.worker]\n"),
     "cluster apply --config": written("dev.toml", '[cluster]\nname = "dev"\n[cloud]\nprovider = "local"\n'),
   };
-  const pairs = Object.keys(files).flatMap((typed) =>
-    Object.entries(files).flatMap(([right, file]) => (right === typed ? [] : [[typed, right, file] as const])),
-  );
+  const pairs = Object.keys(files)
+    .flatMap(
+      (typed) => Object.entries(files).flatMap(([right, file]) => (right === typed ? [] : [[typed, right, file] as const])),
+      // `apply` takes the cluster's own file too.
+    )
+    .filter(([typed, right]) => typed !== "apply -f" || right !== "cluster apply --config");
 
   it.each(pairs)("is sent from `%s` to `%s`", async (typed, right, file) => {
     await expect(aether(`${typed} ${file}`)).rejects.toMatchObject({

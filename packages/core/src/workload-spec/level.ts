@@ -1,4 +1,5 @@
-import { level6Keys, needsLevel6Agent } from "./level6.ts";
+import { needsLevel6Agent } from "./level6-template.ts";
+import { level6Keys } from "./level6.ts";
 import { hasNameSettings } from "./needs.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
 import { hasLevel4Volumes } from "./volume-rules.ts";

@@ -1,5 +1,5 @@
 /** What a template asks of a node besides room. The node checks each before it bids (docs/internals/workloads.md). */
-import { level6AgentKeys } from "./level6.ts";
+import { level6AgentKeys } from "./level6-template.ts";
 import { storageKey } from "./storage.ts";
 import type { Template } from "./spec.ts";
 import { hasLevel4Volumes } from "./volume-rules.ts";

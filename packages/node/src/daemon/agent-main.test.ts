@@ -2,10 +2,10 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { expect, it } from "vitest";
 
-it("an agent loads neither Effect nor LevelDB, and the library for certificates only to join", async () => {
+it("an agent loads neither Effect nor LevelDB, the library for certificates only to join, and those for archives only to unpack one", async () => {
   const { metafile } = await build({
     entryPoints: [join(import.meta.dirname, "agent-main.ts")],
-    external: ["@peculiar/x509", "reflect-metadata"],
+    external: ["@peculiar/x509", "reflect-metadata", "../archive/unpack.ts"],
     bundle: true,
     platform: "node",
     format: "esm",
@@ -15,5 +15,6 @@ it("an agent loads neither Effect nor LevelDB, and the library for certificates 
   const libraries = Object.keys(metafile.inputs).flatMap((path) => /node_modules\/([^/]+)/.exec(path)?.[1] ?? []);
   expect([...new Set(libraries)]).toEqual(["ws"]);
   const imports = Object.values(metafile.outputs).flatMap((output) => output.imports);
-  expect(imports.filter(({ path }) => path === "@peculiar/x509")).toMatchObject([{ kind: "dynamic-import" }]);
+  for (const lazy of ["@peculiar/x509", "../archive/unpack.ts"])
+    expect(imports.filter(({ path }) => path === lazy)).toMatchObject([{ kind: "dynamic-import" }]);
 });

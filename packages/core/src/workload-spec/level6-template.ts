@@ -1,0 +1,17 @@
+/** The keys of level 6 that an agent must know (see `level6.ts`). Agents load this file, so it imports nothing of Effect. */
+import type { Template } from "./spec.ts";
+
+const templateKeys: Readonly<Record<string, (template: Template) => boolean>> = {
+  "a folder or archive to unpack": ({ unpack }) => unpack !== undefined,
+  "[init]": ({ init }) => init !== undefined,
+  "${ports:…}, ${volumes:…}, ${instance:…} or ${services:…}": ({ references }) => references !== undefined,
+  "[readiness]": ({ readiness }) => readiness !== undefined,
+  "a check with headers": ({ health }) => health?.headers !== undefined,
+  when_cut_off: ({ whenCutOff }) => whenCutOff !== undefined,
+  timeout: ({ timeoutMs }) => timeoutMs !== undefined,
+  "ports.service": ({ ports }) => ports.some(({ service }) => service !== undefined),
+};
+
+export const level6AgentKeys = (template: Template): readonly string[] =>
+  Object.keys(templateKeys).filter((key) => templateKeys[key]?.(template));
+export const needsLevel6Agent = (template: Template): boolean => level6AgentKeys(template).length > 0;
