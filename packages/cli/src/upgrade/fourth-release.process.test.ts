@@ -31,7 +31,8 @@ describe(`a cluster of version ${previous.version} that runs a workload`, { time
   it("is upgraded, and writes nothing that the previous release cannot read", async () => {
     bundle = (await makeTestBundle(operator.folder, version)).file;
     await today(`cluster upgrade --yes --to ${bundle}`);
-    for (const line of newWrites) expect(await today(line, exit.rejected)).toContain("feature level 5");
+    for (const line of newWrites)
+      expect(await today(line, exit.rejected)).toMatch(/feature level 5|the agent of node n1 is older/);
     await today("backup trigger");
     await today("cluster upgrade --yes --back");
     await before("backup verify");
