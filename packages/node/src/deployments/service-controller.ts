@@ -67,9 +67,18 @@ function concerned(world: World, wakeup: Wakeup): readonly string[] {
   if (wakeup.sweep || isGeneral) return Array.from(world.all(services), ({ id }) => id);
   const placed = [...changed(placements), ...nodes.flatMap((node) => world.by(placements, "node", node).map(({ id }) => id))];
   const owners = [...new Set([...changed(workloads), ...placed.map(workloadOf)])].flatMap((id) => {
-    const { service, application } = world.get(workloads, id)?.row.spec ?? {};
+    const spec = world.get(workloads, id)?.row.spec;
+    if (spec === undefined) return ownersOfPurged(world, id);
+    const { service, application } = spec;
     return service ?? (application === undefined ? [] : world.by(services, "application", application).map((each) => each.id));
   });
   const released = changed(deployments).flatMap((id) => [id, ...(world.get(deployments, id)?.row.together ?? [])]);
   return [...changed(services), ...changed(routings), ...released.map(serviceOf), ...owners];
 }
+
+/** Its row no longer says whose it was. A release is named after its service; a job may have held back a deployment. */
+const ownersOfPurged = (world: World, workload: string): readonly string[] => [
+  workload,
+  workload.replace(/-r\d+$/, ""),
+  ...world.by(deployments, "state", "queued").map(({ id }) => serviceOf(id)),
+];

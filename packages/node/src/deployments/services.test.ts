@@ -1,4 +1,5 @@
 /** What operators do to services between and during deployments. */
+import { workloads } from "@aether/core/workload/state";
 import { describe, expect, it } from "vitest";
 import { aliasOf } from "@aether/core/application/alias";
 import { planService } from "@aether/core/application/plan";
@@ -165,6 +166,21 @@ describe("a service's workloads", () => {
     await site.order("RemoveWorkload", "web-r1", { purge: true });
     await site.order("RemoveService", "api");
     expect(Array.from(site.world.all("deployment"), ({ id }) => id)).toEqual(["api.1"]);
+  });
+
+  it("do not hold up a removal when the last workload is purged as soon as it has stopped", async () => {
+    const site = await servingSite(serviceText(1) + serviceText(1, "", "0", "api"));
+    site.stopsTo = "stopping";
+    await site.order("RemoveService", "web");
+    await site.order("RemoveWorkload", "web-r1", { purge: true });
+    site.stopsTo = "stopped";
+    // Another service keeps the controller busy, so it sees the stop and the purge in one pass.
+    for (let turn = 0; turn < 100; turn++) {
+      site.try(scale(4 + (turn % 2), "api"));
+      await site.pass(3);
+    }
+    await site.pass();
+    expect([site.world.get(workloads, "web-r1"), site.world.get(services, "web")]).toEqual([undefined, undefined]);
   });
 
   it("go with their service, also in the middle of a deployment", async () => {
