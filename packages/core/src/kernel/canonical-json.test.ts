@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { admittedJson } from "../testing/admitted-json.ts";
-import { canonicalJson } from "./canonical-json.ts";
+import { canonicalJson, isSameJson } from "./canonical-json.ts";
 
 /** The same value with the keys of its objects turned round. */
 function turned(value: unknown): unknown {
@@ -24,6 +24,22 @@ describe("canonical JSON", () => {
         expect(JSON.stringify(JSON.parse(text))).toBe(JSON.stringify(JSON.parse(canonicalJson(turned(value)))));
       }),
     );
+  });
+
+  it("is the same text exactly for values that isSameJson takes for the same", () => {
+    const { value: small } = fc.letrec((tie) => ({
+      value: fc.oneof(
+        { maxDepth: 2 },
+        fc.constantFrom(undefined, null, 0, -0, "0"),
+        fc.array(tie("value"), { maxLength: 1 }),
+        fc.dictionary(fc.constantFrom("0", "constructor"), tie("value"), { maxKeys: 2 }),
+      ),
+    }));
+    fc.assert(
+      fc.property(small, small, (a, b) => isSameJson(a, b) === (canonicalJson(a ?? null) === canonicalJson(b ?? null))),
+      { numRuns: 5_000 },
+    );
+    fc.assert(fc.property(admittedJson, (value) => isSameJson(value, turned(value))));
   });
 
   it("is laid out to be read and compared line by line", () => {

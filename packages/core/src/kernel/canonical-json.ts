@@ -13,10 +13,26 @@ function ordered(value: unknown): unknown {
   if (typeof value !== "object" || ArrayBuffer.isView(value)) throw new TypeError(`${typeof value} is no JSON`);
   const fields = value as Readonly<Record<string, unknown>>;
   // keys that are whole numbers come before the others, in every object
-  const kept = Object.keys(fields).filter((key) => fields[key] !== undefined);
-  return Object.fromEntries(kept.toSorted(inOrder).map((key) => [key, ordered(fields[key])]));
+  return Object.fromEntries(
+    keysOf(fields)
+      .toSorted(inOrder)
+      .map((key) => [key, ordered(fields[key])]),
+  );
 }
 
 const inOrder = (a: string, b: string): number => (a < b ? -1 : 1);
 
-export const isSameJson = (a: unknown, b: unknown): boolean => canonicalJson(a ?? null) === canonicalJson(b ?? null);
+/** Whether both have the same canonical text. Controllers ask in every pass, so no text is made. */
+export function isSameJson(a: unknown, b: unknown): boolean {
+  if ((a ?? null) === (b ?? null)) return true;
+  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
+  if (Array.isArray(a) || Array.isArray(b))
+    return Array.isArray(a) && Array.isArray(b) && a.length === b.length && a.every((item, at) => isSameJson(item, b[at]));
+  const [one, other] = [a, b] as [Record<string, unknown>, Record<string, unknown>];
+  const keys = keysOf(one);
+  const isKept = (key: string): boolean => Object.hasOwn(other, key) && other[key] !== undefined;
+  return keys.length === keysOf(other).length && keys.every((key) => isKept(key) && isSameJson(one[key], other[key]));
+}
+
+const keysOf = (fields: Readonly<Record<string, unknown>>): string[] =>
+  Object.keys(fields).filter((key) => fields[key] !== undefined);

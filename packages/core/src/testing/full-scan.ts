@@ -50,14 +50,22 @@ export class ScanComparison {
       for (const [index, keysOf] of Object.entries(indexes)) {
         const keys = this.#keys.get(`${name}/${index}`) ?? new Set();
         this.#keys.set(`${name}/${index}`, keys);
-        for (const { id, row } of world.all(name)) for (const key of keysOf(row, id)) keys.add(key);
+        const found = new Map<string, Stored[]>();
+        for (const stored of world.all(name))
+          for (const key of new Set(keysOf(stored.row, stored.id))) {
+            keys.add(key);
+            if (!found.has(key)) found.set(key, []);
+            found.get(key)?.push(stored);
+          }
         for (const key of keys) {
+          const rows = found.get(key) ?? [];
+          if (rows.length === 0 && isEmpty(world, name, index, key)) continue;
           const ask = (of: World) => [
             of.countBy(name, index, key),
             of.by(name, index, key).map(versionOf),
             ...sumsText(of.sumBy(name, index, key)),
           ];
-          const difference = this.#compare(world, `${name} by ${index} "${key}"`, ask);
+          const difference = this.#compare(world, `${name} by ${index} "${key}"`, ask, () => rows);
           if (difference !== null) return difference;
         }
       }
@@ -74,11 +82,18 @@ export class ScanComparison {
     );
   }
 
-  #compare(world: World, question: string, ask: (of: World) => unknown): string | null {
-    const [kept, scanned] = [world, scanningWorld(world, this.#tables)].map((of) => JSON.stringify(ask(of)));
+  /** `only`: the rows that one scan has found for the question. A scan for each key would take quadratic time. */
+  #compare(world: World, question: string, ask: (of: World) => unknown, only?: () => readonly Stored[]): string | null {
+    const rows = only === undefined ? world : ({ all: only } as unknown as World);
+    const [kept, scanned] = [world, scanningWorld(rows, this.#tables)].map((of) => JSON.stringify(ask(of)));
     return kept === scanned ? null : `${question}: ${kept}, a full scan finds ${scanned}`;
   }
 }
+
+const isEmpty = (world: World, noun: string, index: string, key: string): boolean =>
+  world.countBy(noun, index, key) === 0 &&
+  world.by(noun, index, key).length === 0 &&
+  Object.values(world.sumBy(noun, index, key)).every((sum) => sum === 0);
 
 const versionOf = (stored: Stored | undefined): string =>
   stored ? `${stored.id} v${stored.version} at ${stored.index}` : "no row";
