@@ -12,7 +12,8 @@ import type { Box, BoxWork, WorkHost } from "../agents/box.ts";
 import { Scene } from "../agents/scene.ts";
 import type { Equip } from "../workloads/machine.ts";
 import { giveUp } from "../workloads/operator.ts";
-import { idsOf, placed, takesWork } from "../workloads/rows.ts";
+import { Outcome } from "../workloads/outcome.ts";
+import { idsOf, placed } from "../workloads/rows.ts";
 import type { Workloads } from "../workloads/workloads.ts";
 import { operate, serviceNames } from "./operator.ts";
 import { Proxy } from "./proxy.ts";
@@ -104,10 +105,10 @@ export class Deployments {
     const { rows } = this.#scene;
     const { stable = null, total = 0 } = rows.get(services, name)?.row ?? {};
     const live = placed(rows, { ended: null }).filter(({ workload }) => workload.startsWith(`${name}-r`));
-    const hasNodes = this.#workloads.machines.some(({ box }) => !box.retired && takesWork(rows, box.name));
-    const isRight =
-      live.every(({ workload }) => workload === `${name}-r${stable?.number}`) &&
-      (live.length === (stable === null ? 0 : total) || !hasNodes);
+    const [release, wanted] = [`${name}-r${stable?.number}`, stable === null ? 0 : total];
+    // Other workloads may have filled the nodes that are left.
+    const waits = live.length < wanted && !new Outcome(rows, this.#workloads.machines).hasRoomFor(release);
+    const isRight = live.every(({ workload }) => workload === release) && (live.length === wanted || waits);
     if (!isRight) return [`${name} runs ${idsOf(live)}`];
     const ids = idsOf(live.toSorted((a, b) => (a.id < b.id ? -1 : 1)));
     return this.proxies

@@ -61,6 +61,12 @@ export class Outcome {
     ];
   }
 
+  /** Whether some node could take one more instance. */
+  hasRoomFor(workload: string): boolean {
+    const spec = this.#rows.get(workloads, workload)?.row.spec;
+    return spec === undefined || this.#onDuty.some((machine) => this.#fits(machine, workload, "", spec));
+  }
+
   #gapsOf(workload: string, row: WorkloadRow): readonly string[] {
     const [rows, { spec }] = [this.#rows, row];
     const isWanted = row.wanted === "running" && !isBetweenRuns(row);
