@@ -1,17 +1,16 @@
 /** Manual pages in roff: of aether from its command table, of aetherd from its help. */
-import { commands, groups } from "../../packages/cli/src/commands.ts";
+import { commands } from "../../packages/cli/src/commands.ts";
 import { exitMeanings, variables } from "../../packages/cli/src/reference.ts";
-import { globalFlags, type Argument, type CommandSpec, type Flag } from "../../packages/cli/src/shell/command.ts";
+import { formatArgument, globalFlags, listedFlags, type CommandSpec, type Flag } from "../../packages/cli/src/shell/command.ts";
+import { domains } from "../../packages/cli/src/shell/domains.ts";
 
 /** aether(1). */
 export function commandPage(version: string): string {
   const shown = commands.filter((command) => command.hidden !== true);
-  const grouped = shown.flatMap((command, at) => {
-    const group = groups.find(({ path }) => path[0] === command.path[0]);
-    const isFirst = shown[at - 1]?.path[0] !== command.path[0];
-    const heading = isFirst && group !== undefined ? [`.SS ${text(group.path.join(" "))}`, text(`${group.summary}.`)] : [];
-    return [...heading, ...commandPart(command)];
-  });
+  const grouped = Object.entries(domains).flatMap(([title, words]) => [
+    `.SS ${text(title)}`,
+    ...words.flatMap((word) => shown.filter(({ path }) => path[0] === word)).flatMap(commandPart),
+  ]);
   return lines([
     `.TH AETHER 1 "" "aether ${version}" "User Commands"`,
     ".SH NAME",
@@ -63,7 +62,7 @@ export function daemonPage(version: string, help: string): string {
 }
 
 function commandPart(command: CommandSpec): readonly string[] {
-  const usage = [...command.args.map(usageOf), ...command.flags.filter((flag) => flag.required === true).map(titleOf)];
+  const usage = [...command.args.map(formatArgument), ...command.flags.filter((flag) => flag.required === true).map(titleOf)];
   return [
     ".TP",
     `\\fBaether ${text(command.path.join(" "))}\\fR ${text(usage.join(" "))}`.trimEnd(),
@@ -71,7 +70,7 @@ function commandPart(command: CommandSpec): readonly string[] {
     ...(command.about === undefined ? [] : command.about.split("\n").map(text)),
     ".RS",
     ...command.args.flatMap((argument) => item(argument.name.toUpperCase(), argument.about)),
-    ...command.flags.flatMap(flagPart),
+    ...listedFlags(command).flatMap(flagPart),
     ...(command.examples.length === 0 ? [] : [".PP", ".nf"]),
     ...command.examples.map(({ line, about }) => text(about === "" ? line : `${line}   # ${about}`)),
     ...(command.examples.length === 0 ? [] : [".fi"]),
@@ -79,7 +78,6 @@ function commandPart(command: CommandSpec): readonly string[] {
   ];
 }
 
-const usageOf = ({ name, optional }: Argument): string => (optional === true ? `[${name.toUpperCase()}]` : name.toUpperCase());
 const titleOf = (flag: Flag): string => `--${flag.name}${flag.kind === "switch" ? "" : ` ${flag.placeholder ?? "VALUE"}`}`;
 const flagPart = (flag: Flag): readonly string[] =>
   item(`${flag.short === undefined ? "" : `-${flag.short}, `}${titleOf(flag)}`, flag.about);

@@ -33,6 +33,7 @@ import { routeCommands, routeGroups } from "./routes/commands.ts";
 import { settingCommands } from "./settings/commands.ts";
 import type { CommandSpec, Group } from "./shell/command.ts";
 import { tableAndJson } from "./shell/flags.ts";
+import { addCommandAliases, addGroupAliases } from "./shell/old-spellings.ts";
 import { rotateSecretCommand } from "./rotation/commands.ts";
 import { tenancyCommands } from "./tenancy/commands.ts";
 import { upgradeCommands } from "./upgrade/commands.ts";
@@ -42,12 +43,15 @@ import { workloadCommands } from "./workload/commands.ts";
 export const groups: readonly Group[] = [
   { path: ["cluster"], summary: "Create, inspect, change and destroy clusters" },
   { path: ["dashboard"], summary: "See the fleet in a browser" },
+  { path: ["dashboard", "session"], summary: "Browsers that are signed in, and unused links" },
   ...alertGroups,
-  { path: ["deploy"], summary: "Release an application, and steer its deployments" },
-  { path: ["apps"], summary: "Applications and their services" },
+  { path: ["app"], summary: "Applications: their services, deployments and size" },
+  { path: ["app", "deployment"], summary: "The record of each deployment" },
   { path: ["workload"], summary: "Processes, containers and virtual machines that the cluster runs" },
-  { path: ["auction"], summary: "Who bid what for a workload" },
+  { path: ["workload", "auction"], summary: "Who bid what for a workload" },
   { path: ["volume"], summary: "Data that outlives instances" },
+  { path: ["volume", "backup"], summary: "Copies of a volume in a repository" },
+  { path: ["volume", "job"], summary: "Snapshots, backups and restores under way" },
   ...routeGroups,
   { path: ["pool"], summary: "Sets of nodes, and the rules of their auctions" },
   ...fleetFileGroups,
@@ -57,7 +61,7 @@ export const groups: readonly Group[] = [
   { path: ["oidc"], summary: "The provider at which people log in" },
   { path: ["node"], summary: "Members and agents, and their duty" },
   ...machineGroups,
-  { path: ["reboot"], summary: "Follow and cancel rolling reboots" },
+  { path: ["reboot"], summary: "Start, follow and cancel rolling reboots" },
   { path: ["secret"], summary: "Passwords and keys for workloads, encrypted in the cluster" },
   { path: ["secret", "store"], summary: "Vault and the cloud's store, as sources of secrets" },
   { path: ["fence"], summary: "Prove that a dead node's work has ended" },
@@ -67,8 +71,7 @@ export const groups: readonly Group[] = [
   { path: ["chassis", "vlan"], summary: "The VLANs that slots carry" },
   { path: ["agent"], summary: "Make more boxes nodes of a cluster" },
   { path: ["agent", "token"], summary: "Tokens that let boxes join" },
-  { path: ["settings"], summary: "Versioned values, replicated to every member" },
-  { path: ["thresholds"], summary: "Warning and critical levels for alerts" },
+  { path: ["setting"], summary: "Versioned values, replicated to every member" },
   { path: ["otlp"], summary: "Send metrics to an OpenTelemetry collector" },
   { path: ["artifact"], summary: "Programs and images that workloads run from" },
   { path: ["backup"], summary: "Back up the cluster's state to git, and restore it" },
@@ -77,7 +80,7 @@ export const groups: readonly Group[] = [
   ...imageGroups,
   labGroup,
   { path: ["audit"], summary: "Verify that the log was not altered" },
-];
+].map(addGroupAliases);
 
 const otherCommands: readonly CommandSpec[] = [
   {
@@ -167,4 +170,4 @@ export const commands: readonly CommandSpec[] = [
   ...backupCommands,
   ...logCommands,
   ...otherCommands,
-];
+].map(addCommandAliases);

@@ -3,7 +3,7 @@
  * names that live in the cluster or in the operator's files are asked for, with the hidden `aether __complete KIND`.
  */
 import { commands, groups } from "./commands.ts";
-import { globalFlags, type CommandSpec, type Completion, type Flag, type Run } from "./shell/command.ts";
+import { globalFlags, listedFlags, type CommandSpec, type Completion, type Flag, type Run } from "./shell/command.ts";
 import { nextWords } from "./shell/parse.ts";
 import { exit, usage } from "./shell/failure.ts";
 
@@ -16,7 +16,7 @@ export const run: Run = (call, shell) => {
 };
 
 const visible = (): readonly CommandSpec[] => commands.filter((command) => command.hidden !== true);
-const flagsOf = (command: CommandSpec) => [...command.flags, ...globalFlags];
+const flagsOf = (command: CommandSpec) => [...listedFlags(command), ...globalFlags];
 
 /** Every place where words may follow: the path so far and the words. */
 function branches(): readonly { readonly at: string; readonly words: readonly string[] }[] {

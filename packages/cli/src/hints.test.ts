@@ -4,7 +4,7 @@ import { join, relative } from "node:path";
 import { describe, expect, it } from "vitest";
 import { commands, groups } from "./commands.ts";
 import { Failure } from "./shell/failure.ts";
-import { parseCommandLine } from "./shell/parse.ts";
+import { findSpelled, parseCommandLine } from "./shell/parse.ts";
 
 const packages = join(import.meta.dirname, "../..");
 const files = ["cli", "cloud", "core", "node", "store"]
@@ -40,16 +40,20 @@ const wordsOf = (line: string): readonly string[] =>
     return word === "TIME" ? "1m" : (quoted ?? word);
   });
 
+/** The most words at the beginning that name a command. */
+const commandPath = (words: readonly string[]): readonly string[] =>
+  [3, 2, 1].map((count) => words.slice(0, count)).find((path) => findSpelled(path, commands) !== undefined) ?? [];
+
 /** Null where it can be typed as it stands, or up to where the sentence around it goes on: "aether cluster start brings it back". */
 function faultOf(words: readonly string[]): string | null {
-  const path = commands.findLast((command) => command.path.every((word, at) => word === words[at]))?.path ?? [];
+  const path = commandPath(words);
   const ends = words.flatMap((word, at) => (path.length > 0 && at >= path.length && /^[a-z]+$/.test(word) ? [at] : []));
   const faults = [words.length, ...ends].map((end) => parseFault(words.slice(0, end)));
   return faults.includes(null) ? null : (faults[0] ?? null);
 }
 
 function parseFault(words: readonly string[]): string | null {
-  if (words.length === 1 && groups.some(({ path }) => path[0] === words[0])) return null;
+  if (findSpelled(words, groups) !== undefined) return null;
   try {
     parseCommandLine(words, commands, groups);
     return null;
@@ -76,8 +80,7 @@ describe("what people are told to type", () => {
       .filter(({ words }) => !aboutAether.has(words[0] ?? ""))
       .flatMap(({ file, line, words, isNamed }) => {
         // In backquotes a command is named, and need not have what it wants.
-        const fault =
-          isNamed && commands.some(({ path }) => path.every((word, at) => word === words[at])) ? null : faultOf(words);
+        const fault = isNamed && commandPath(words).length > 0 ? null : faultOf(words);
         return fault === null ? [] : [`${file}: aether ${line.trim()}: ${fault}`];
       });
     expect([...new Set(wrong)]).toEqual([]);

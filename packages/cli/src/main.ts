@@ -15,6 +15,10 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
     const parsed = parseCommandLine(words, commands, groups);
     if (parsed.kind === "help") {
       const { renderHelp } = await import("./shell/help.ts");
+      if (parsed.oldPath !== undefined)
+        shell.out(
+          `aether ${parsed.oldPath.join(" ")} is now: aether ${parsed.path.join(" ")}. The old spelling keeps working.\n\n`,
+        );
       shell.out(renderHelp(parsed.path, commands, groups));
       return exit.done;
     }

@@ -1,5 +1,7 @@
-/** docs/cli.md, made from the command table. */
-import { globalFlags, type CommandSpec, type Flag, type Group } from "./shell/command.ts";
+/** docs/reference/cli/, made from the command table. */
+import { formatArgument, globalFlags, listedFlags, type CommandSpec, type Flag, type Group } from "./shell/command.ts";
+import { domains } from "./shell/domains.ts";
+import { findSpelled } from "./shell/parse.ts";
 
 /** What a script may rely on, and what a person may set; the manual page has the same. */
 export const exitMeanings = [
@@ -23,7 +25,16 @@ const intro = `# The command \`aether\`
 Made from the command table by \`AETHER_WRITE_DOCS=1 npm test -- --project unit packages/cli/src/reference.test.ts\`; do not edit.
 
 Data goes to stdout, messages and progress to stderr. A command that changes something waits until the change is complete.
-Defaults are in parentheses.
+Defaults are in parentheses. Commands and flags of earlier releases keep working: see the [old spellings](old-spellings.md).
+`;
+
+const conventions = `## Grammar
+
+A command is a singular noun and a verb: \`list\` shows many, \`show\` one, \`set\` creates or changes, \`remove\` takes away, \`start\` and
+\`cancel\` begin and end a long operation. A file to submit is an argument. \`--reason\` records why, \`--dry-run\` changes nothing,
+\`--limit\` says how many, \`--since\` from when, \`--detach\` does not wait, and \`--yes\` does not ask.
+
+## Exit codes and environment
 
 | exit code | means |
 |---|---|
@@ -34,29 +45,70 @@ ${exitMeanings.map(([code, meaning]) => `| ${code} | ${meaning} |`).join("\n")}
 ${variables.map(([name, meaning]) => `| \`${name}\` | ${meaning} |`).join("\n")}
 `;
 
-/** The whole page. */
-export function renderReference(commands: readonly CommandSpec[], groups: readonly Group[]): string {
-  const visible = commands.filter((command) => command.hidden !== true);
-  const shown = [...Map.groupBy(visible, ({ path }) => path[0]).values()].flat();
-  const parts = shown.map((command, at) => {
-    const group = groups.find(({ path }) => path[0] === command.path[0]);
-    const first = group !== undefined && shown[at - 1]?.path[0] !== command.path[0];
-    return `${first ? `## aether ${group.path.join(" ")}\n\n${group.summary}.\n\n` : ""}${commandPart(command, group === undefined)}`;
-  });
-  return [intro, `## Flags of every command\n\n${flagTable(globalFlags)}`, ...parts].join("\n");
+/** Every page of the folder, by its file's name: the index, the old spellings, and one for each top-level word. */
+export function renderReferencePages(commands: readonly CommandSpec[], groups: readonly Group[]): ReadonlyMap<string, string> {
+  const words = Object.values(domains).flat();
+  return new Map([
+    ["README.md", renderReference(commands, groups)],
+    ["old-spellings.md", renderOldSpellings(commands)],
+    ...words.map((word) => [`${word}.md`, renderWord(word, commands, groups)] as const),
+  ]);
 }
 
-function commandPart(command: CommandSpec, alone: boolean): string {
-  const words = command.args.map((argument) =>
-    argument.optional === true ? `[${argument.name.toUpperCase()}]` : argument.name.toUpperCase(),
+/** The index. */
+export function renderReference(commands: readonly CommandSpec[], groups: readonly Group[]): string {
+  const parts = Object.entries(domains).map(([title, words]) => {
+    const rows = words.map((word) =>
+      row([`[${word}](${word}.md)`, findSpelled([word], [...groups, ...commands])?.summary ?? ""]),
+    );
+    return `## ${title}\n\n${row(["command", "for"])}|---|---|\n${rows.join("")}`;
+  });
+  return [intro, ...parts, `## Flags of every command\n\n${flagTable(globalFlags)}`, conventions].join("\n");
+}
+
+function renderWord(word: string, commands: readonly CommandSpec[], groups: readonly Group[]): string {
+  const summary = findSpelled([word], groups)?.summary;
+  const parts = commands.filter(({ path, hidden }) => hidden !== true && path[0] === word).map(commandPart);
+  const lead = `${summary === undefined ? "" : `${summary}. `}Generated; the [index](README.md) has the exit codes and the common flags.`;
+  return [`# aether ${word}\n\n${lead}\n`, ...parts].join("\n");
+}
+
+function renderOldSpellings(commands: readonly CommandSpec[]): string {
+  const paths = commands.flatMap(({ path, aliases = [] }) =>
+    aliases.map((alias) => row([`\`${alias.join(" ")}\``, `[\`${path.join(" ")}\`](${path[0]}.md)`])),
   );
+  const flags = commands.flatMap(({ path, args, flags: own }) =>
+    [
+      ...own.flatMap(({ name, aliases = [] }) => aliases.map((alias) => [`--${alias}`, `--${name}`])),
+      ...args.flatMap(({ name, flag }) => (flag === undefined ? [] : [[`--${flag} ${name.toUpperCase()}`, name.toUpperCase()]])),
+    ].map((pair) => row([path.join(" "), ...pair].map((cell) => `\`${cell}\``))),
+  );
+  return `# Old spellings
+
+Generated; see the [index](README.md). These spellings of earlier releases keep working, with the same results and exit codes.
+Help and completion do not list them. \`aether OLD --help\` names the new spelling.
+
+## Commands
+
+| before | now |
+|---|---|
+${paths.toSorted().join("")}
+## Flags
+
+| command | before | now |
+|---|---|---|
+${flags.toSorted().join("")}`;
+}
+
+function commandPart(command: CommandSpec): string {
   const examples = command.examples.map(({ line, about }) => (about === "" ? line : `${line}   # ${about}`));
+  const flags = listedFlags(command);
   return [
-    `${alone ? "##" : "###"} aether ${[...command.path, ...words].join(" ")}\n`,
+    `## aether ${[...command.path, ...command.args.map(formatArgument)].join(" ")}\n`,
     `${command.summary}.${command.about === undefined ? "" : ` ${command.about.replaceAll("\n", " ")}`}\n`,
     `\`\`\`sh\n${examples.join("\n")}\n\`\`\`\n`,
     ...(command.args.length === 0 ? [] : [argumentTable(command)]),
-    ...(command.flags.length === 0 ? [] : [flagTable(command.flags)]),
+    ...(flags.length === 0 ? [] : [flagTable(flags)]),
   ].join("\n");
 }
 

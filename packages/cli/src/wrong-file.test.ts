@@ -31,15 +31,15 @@ describe("a file of the wrong kind", () => {
   const files = {
     run: written("web.toml", 'name = "web"\ncommand = "sleep 9"\n'),
     deploy: written("shop.toml", 'name = "shop"\n[[services]]\ncommand = "sleep 9"\n'),
-    "apply -f": written("fleet.toml", "[classes.worker]\n"),
-    "cluster apply --config": written("dev.toml", '[cluster]\nname = "dev"\n[cloud]\nprovider = "local"\n'),
+    apply: written("fleet.toml", "[classes.worker]\n"),
+    "cluster apply": written("dev.toml", '[cluster]\nname = "dev"\n[cloud]\nprovider = "local"\n'),
   };
   const pairs = Object.keys(files)
-    .flatMap(
-      (typed) => Object.entries(files).flatMap(([right, file]) => (right === typed ? [] : [[typed, right, file] as const])),
-      // `apply` takes the cluster's own file too.
+    .flatMap((typed) =>
+      Object.entries(files).flatMap(([right, file]) => (right === typed ? [] : [[typed, right, file] as const])),
     )
-    .filter(([typed, right]) => typed !== "apply -f" || right !== "cluster apply --config");
+    // It takes them all.
+    .filter(([typed]) => typed !== "apply");
 
   it.each(pairs)("is sent from `%s` to `%s`", async (typed, right, file) => {
     await expect(aether(`${typed} ${file}`)).rejects.toMatchObject({
@@ -55,6 +55,33 @@ describe("a file of the wrong kind", () => {
       message: expect.stringContaining("is not TOML"),
       hint: expect.stringContaining("docs/coming-from-compose-or-nomad.md"),
     });
+  });
+});
+
+describe("aether apply FILE…", () => {
+  const web = written("apply-web.toml", 'name = "web"\ncommand = "sleep 9"\n');
+  const shop = written("apply-shop.toml", 'name = "shop"\n[[services]]\ncommand = "sleep 9"\n');
+
+  it.each(["table", "json"])("does for each file what its own command does, in their order, as %s", async (output) => {
+    const flags = `--dry-run --timeout 90s -o ${output}`;
+    const each = (await aether(`deploy ${shop} ${flags}`)) + (await aether(`run ${web} ${flags}`));
+    expect(each).toMatch(/shop[^]*web/);
+    expect(await aether(`apply ${shop} ${web} ${flags}`)).toBe(each);
+  });
+
+  it("finds a fault in the last file before it looks for a cluster", async () => {
+    const faulty = written("faulty.toml", 'name = "db"\ncommand = "ls"\nmemroy = "1GiB"\n');
+    await expect(aether(`apply ${web} ${faulty}`)).rejects.toThrow("memroy");
+  });
+
+  it("takes fleet files first, wherever they stand", async () => {
+    const fleet = written("faulty-fleet.toml", "[classes.worker]\nprofiel = 1\n");
+    await expect(aether(`apply ${web} ${fleet}`)).rejects.toThrow("profiel");
+  });
+
+  it("refuses --prune beside a workload, and deploys nothing that merely lies in a folder", async () => {
+    await expect(aether(`apply ${web} --prune`)).rejects.toThrow("are for fleet files");
+    await expect(aether(`apply ${folder} --dry-run`)).rejects.toThrow("not a fleet file");
   });
 });
 

@@ -23,7 +23,14 @@ export const accessCommands: readonly CommandSpec[] = [
     args: [workload],
     flags: [
       { name: "follow", short: "f", kind: "switch", about: "print new lines until the workload ends, or Ctrl-C" },
-      { name: "lines", short: "n", kind: "integer", placeholder: "N", about: "only the last N lines of each instance" },
+      {
+        name: "limit",
+        aliases: ["lines"],
+        short: "n",
+        kind: "integer",
+        placeholder: "N",
+        about: "only the last N lines of each instance",
+      },
       instance("all"),
       { name: "previous", short: "p", kind: "switch", about: "the log before the last move, update or run of a job" },
     ],

@@ -28,7 +28,7 @@ export const run: Run = async (call, shell) => {
       json: call.output === "json",
       prefixed: new Set(chosen.map(({ name }) => name)).size > 1,
     };
-    const logs = chosen.map((instance) => new PlacementLog(connection.context, instance, call.integer("lines"), output));
+    const logs = chosen.map((instance) => new PlacementLog(connection.context, instance, call.integer("limit"), output));
     if (call.switched("follow")) return await follow({ ...connection, api }, workload, logs, call, output);
     if (logs.length > 0) return await printEach(logs, shell);
     const why = call.switched("previous") ? "no previous log; restarts on the same node go on in the current one" : "not run yet";

@@ -127,7 +127,7 @@ export const history = withAlerts(async (api, call, shell) => {
 type Matched = Written & { readonly answer: { readonly alerts: readonly string[]; readonly until?: number } };
 
 export const ack = withAlerts(async (api, call, shell) => {
-  const options = { body: { note: call.text("because") ?? "" }, idempotencyKey: randomUUID() };
+  const options = { body: { note: call.text("reason") ?? "" }, idempotencyKey: randomUUID() };
   const { answer, index } = await api
     .call<Matched>("POST", apiPaths.alerts.acknowledge(patternOf(call)), options)
     .catch(hinted(() => nearRule(api, patternOf(call))));
@@ -137,7 +137,7 @@ export const ack = withAlerts(async (api, call, shell) => {
 
 export const silence = withAlerts(async (api, call, shell) => {
   const forMs = spanOf("for", call.text("for") ?? "1h", 30 * 86_400_000);
-  const [pattern, body] = [patternOf(call), { forMs, because: call.text("because") ?? "" }];
+  const [pattern, body] = [patternOf(call), { forMs, because: call.text("reason") ?? "" }];
   const { answer, index } = await api.call<Matched>("PUT", apiPaths.alerts.silence(pattern), {
     body,
     idempotencyKey: randomUUID(),

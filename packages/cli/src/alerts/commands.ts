@@ -1,13 +1,15 @@
 /** `aether health` and `aether alerts …`, as data. */
 import { measureNames } from "@aether/core/telemetry/measures";
 import type { CommandSpec, Flag, Group } from "../shell/command.ts";
-import { allOutputs, tableAndJson, timeout } from "../shell/flags.ts";
+import { allOutputs, reason, tableAndJson, timeout } from "../shell/flags.ts";
 import { stale } from "../shell/stale.ts";
 
 export const alertGroups: readonly Group[] = [
-  { path: ["alerts"], summary: "What is wrong, and who is told" },
-  { path: ["alerts", "rule"], summary: "When alerts fire" },
-  { path: ["alerts", "receiver"], summary: "Where alerts are sent" },
+  { path: ["alert"], summary: "What is wrong, and who is told" },
+  { path: ["alert", "rule"], summary: "When alerts fire" },
+  { path: ["alert", "receiver"], summary: "Where alerts are sent" },
+  { path: ["alert", "silence"], summary: "Times in which nobody is told of some alerts" },
+  { path: ["alert", "threshold"], summary: "Warning and critical levels of CPU, memory and disk" },
 ];
 
 const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
@@ -37,12 +39,12 @@ const receivers = (verb: "list" | "set" | "remove" | "pause" | "resume" | "test"
   run: (await import("./receivers.ts"))[verb],
 });
 
-const listing = { summary: "Show the alerts that fire", args: [], flags: [stale], outputs: allOutputs, load: alerts("list") };
+const note: Flag = { ...reason, aliases: ["because"], about: "a note for the others" };
 
 const ofReceiver = (verb: "remove" | "pause" | "resume", summary: string): CommandSpec => ({
-  path: ["alerts", "receiver", verb],
+  path: ["alert", "receiver", verb],
   summary,
-  examples: [{ line: `aether alerts receiver ${verb} ops`, about: "" }],
+  examples: [{ line: ["aether", "alert", "receiver", verb, "ops"].join(" "), about: "" }],
   args: [receiverName],
   flags: [],
   outputs: tableAndJson,
@@ -65,14 +67,20 @@ export const alertCommands: readonly CommandSpec[] = [
     outputs: tableAndJson,
     load: () => import("./health.ts"),
   },
-  { ...listing, path: ["alerts"], examples: [{ line: "aether alerts", about: "the critical ones first" }] },
   {
-    ...listing,
-    path: ["alerts", "list"],
-    examples: [{ line: "aether alerts list -o wide", about: "with the command that helps" }],
+    path: ["alert", "list"],
+    summary: "Show the alerts that fire",
+    examples: [
+      { line: "aether alert list", about: "the critical ones first" },
+      { line: "aether alert list -o wide", about: "with the command that helps" },
+    ],
+    args: [],
+    flags: [stale],
+    outputs: allOutputs,
+    load: alerts("list"),
   },
   {
-    path: ["alerts", "show"],
+    path: ["alert", "show"],
     summary: "Show one alert, what helps, and when it fired before",
     examples: [{ line: "aether alerts show node-lost:box7", about: "" }],
     args: [{ ...pattern, about: "RULE:SUBJECT; or a rule or pattern that has one alert" }],
@@ -81,7 +89,7 @@ export const alertCommands: readonly CommandSpec[] = [
     load: alerts("show"),
   },
   {
-    path: ["alerts", "ack"],
+    path: ["alert", "ack"],
     summary: "Say that you take care of an alert; its reminders stop",
     about: "It is told again when it gets worse, and when it is resolved.",
     examples: [
@@ -89,27 +97,24 @@ export const alertCommands: readonly CommandSpec[] = [
       { line: "aether alerts ack node-lost", about: "all of a rule" },
     ],
     args: [pattern],
-    flags: [text("because", "TEXT", "a note for the others")],
+    flags: [note],
     outputs: tableAndJson,
     load: alerts("ack"),
   },
   {
-    path: ["alerts", "silence"],
+    path: ["alert", "silence", "add"],
     summary: "Tell nobody of some alerts for a time, also of those that fire later",
     examples: [
       { line: "aether alerts silence '*:box7' --for 2h --because 'new disks'", about: "all about one node" },
       { line: "aether alerts silence cpu --for 3d", about: "one rule" },
     ],
     args: [pattern],
-    flags: [
-      text("for", "TIME", "how long: 30m, 2h, 7d; at most 30d (default 1h)"),
-      text("because", "TEXT", "a note for the others"),
-    ],
+    flags: [text("for", "TIME", "how long: 30m, 2h, 7d; at most 30d (default 1h)"), note],
     outputs: tableAndJson,
     load: alerts("silence"),
   },
   {
-    path: ["alerts", "unsilence"],
+    path: ["alert", "silence", "remove"],
     summary: "End a silence now",
     examples: [{ line: "aether alerts unsilence '*:box7'", about: "" }],
     args: [{ name: "alert", about: "as it was silenced" }],
@@ -118,7 +123,7 @@ export const alertCommands: readonly CommandSpec[] = [
     load: alerts("unsilence"),
   },
   {
-    path: ["alerts", "silences"],
+    path: ["alert", "silence", "list"],
     summary: "Show the silences",
     examples: [{ line: "aether alerts silences", about: "" }],
     args: [],
@@ -127,7 +132,7 @@ export const alertCommands: readonly CommandSpec[] = [
     load: alerts("silences"),
   },
   {
-    path: ["alerts", "history"],
+    path: ["alert", "history"],
     summary: "Show when alerts fired, the newest first",
     about: "An alert is kept for a week after it was resolved, with the last 11 times that it fired.",
     examples: [
@@ -140,7 +145,7 @@ export const alertCommands: readonly CommandSpec[] = [
     load: alerts("history"),
   },
   {
-    path: ["alerts", "test"],
+    path: ["alert", "receiver", "test"],
     summary: "Have the leader send a test message, and say whether it arrived",
     examples: [
       { line: "aether alerts test ops", about: "" },
@@ -152,7 +157,7 @@ export const alertCommands: readonly CommandSpec[] = [
     load: receivers("test"),
   },
   {
-    path: ["alerts", "rule", "list"],
+    path: ["alert", "rule", "list"],
     summary: "Show all rules, the built-in ones too",
     examples: [{ line: "aether alerts rule list", about: "" }],
     args: [],
@@ -161,7 +166,7 @@ export const alertCommands: readonly CommandSpec[] = [
     load: rules("list"),
   },
   {
-    path: ["alerts", "rule", "set"],
+    path: ["alert", "rule", "set"],
     summary: "Add a rule, or change one",
     about:
       "What you do not name stays as it is. Levels are in the measure's unit: percent\n" +
@@ -197,7 +202,7 @@ export const alertCommands: readonly CommandSpec[] = [
     load: rules("set"),
   },
   {
-    path: ["alerts", "rule", "remove"],
+    path: ["alert", "rule", "remove"],
     summary: "Remove a rule, or give a built-in one its defaults again",
     examples: [{ line: "aether alerts rule remove hot", about: "" }],
     args: [ruleName],
@@ -206,7 +211,7 @@ export const alertCommands: readonly CommandSpec[] = [
     load: rules("remove"),
   },
   {
-    path: ["alerts", "receiver", "list"],
+    path: ["alert", "receiver", "list"],
     summary: "Show the receivers, and whether messages reach them",
     examples: [{ line: "aether alerts receiver list", about: "" }],
     args: [],
@@ -215,7 +220,7 @@ export const alertCommands: readonly CommandSpec[] = [
     load: receivers("list"),
   },
   {
-    path: ["alerts", "receiver", "set"],
+    path: ["alert", "receiver", "set"],
     summary: "Add a receiver, or change one",
     about:
       "What you do not name stays as it is, and `none` removes it. REF is a secret under\n" +
@@ -239,8 +244,8 @@ export const alertCommands: readonly CommandSpec[] = [
       text("secret", "REF", "webhook: signs each request"),
       text("token", "REF", "webhook, matrix: a bearer token; pagerduty: the integration key"),
       text("room", "ID", "matrix: the room, !abc:example.org"),
-      text("from", "ADDRESS", "email: the sender"),
-      text("to", "ADDRESSES", "email: the recipients, with commas"),
+      { ...text("from-address", "ADDRESS", "email: the sender"), aliases: ["from"] },
+      { ...text("to-address", "ADDRESSES", "email: the recipients, with commas"), aliases: ["to"] },
       text("user", "NAME", "email: the login"),
       text("password", "REF", "email: its password"),
       { ...text("ca", "FILE", "the authority of the server's certificate, if the system does not know it"), completion: "file" },

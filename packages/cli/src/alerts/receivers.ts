@@ -102,7 +102,7 @@ export const set = withAlerts(async (api, call, shell) => {
   return exit.done;
 });
 
-const flagOf = (field: string): string => field.replace(/Ms$/, "");
+const flagOf = (field: string): string => field.replace(/Ms$/, "").replace(/^(?:from|to)$/, "$&-address");
 
 /** Its errors never repeat a value, which may be a secret. */
 async function targetOf(call: Invocation, before: Target | undefined): Promise<Target> {
@@ -139,7 +139,7 @@ function refuseMovedCredentials(call: Invocation, before: Target, after: Target)
 /** Null for `none`. */
 async function valueOf(call: Invocation, field: string): Promise<unknown> {
   if (field === "everyMs") return call.duration("every");
-  const text = call.text(field)?.trim();
+  const text = call.text(flagOf(field))?.trim();
   if (text === undefined || text === "none") return text && null;
   if (field === "to") return parseList(text);
   if (field !== "ca") return text;

@@ -44,8 +44,8 @@ export const artifactCommands: readonly CommandSpec[] = [
     load: () => import("./show.ts"),
   },
   {
-    path: ["artifact", "delete"],
-    summary: "Delete a version that no workload uses",
+    path: ["artifact", "remove"],
+    summary: "Remove a version that no workload uses",
     about: "Members free its disk space within 15 minutes, unless a kept backup names it.",
     examples: [{ line: "aether artifact delete my-service:1.2.0", about: "" }],
     args: [artifact],

@@ -71,7 +71,7 @@ const looks: readonly CommandSpec[] = [
 
 const deeds: readonly CommandSpec[] = [
   {
-    path: ["backup", "trigger"],
+    path: ["backup", "create"],
     summary: "Back up now, and wait until enough members hold the commit",
     examples: [
       { line: "aether backup trigger", about: "before a large change, for instance" },
@@ -143,7 +143,8 @@ const deeds: readonly CommandSpec[] = [
     args: [],
     flags: [
       {
-        name: "from",
+        name: "from-backup",
+        aliases: ["from"],
         kind: "text",
         placeholder: "SOURCE",
         about: "a commit of the cluster, or REPO[@COMMIT] (path or https URL)",

@@ -302,7 +302,7 @@ describe("cloud orphans", () => {
     const there = await open();
     expect(await there.run("cloud", "orphans")).toMatchObject({
       code: exit.notFound,
-      stderr: expect.stringContaining("--config"),
+      stderr: expect.stringContaining("aether cloud orphans FILE"),
     });
   });
 });

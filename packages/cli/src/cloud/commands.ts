@@ -12,10 +12,8 @@ export const cloudCommands: readonly CommandSpec[] = [
       { line: "aether cloud check --config cluster.toml", about: "a table, with a hint for each thing that is wrong" },
       { line: "aether cloud check --config cluster.toml -o json", about: "for programs" },
     ],
-    args: [],
-    flags: [
-      { name: "config", kind: "text", placeholder: "FILE", about: "the cluster's file", required: true, completion: "file" },
-    ],
+    args: [{ name: "file", flag: "config", about: "the cluster's file", completion: "file" }],
+    flags: [{ name: "config", kind: "text", placeholder: "FILE", about: "the cluster's file", completion: "file" }],
     outputs: ["table", "json"],
     load: () => import("./check.ts"),
   },
@@ -30,7 +28,15 @@ export const cloudCommands: readonly CommandSpec[] = [
       { line: "aether cloud orphans --config cluster.toml", about: "in the account and region of that file" },
       { line: "aether cloud orphans --config cluster.toml --delete", about: "… and delete them, cluster by cluster" },
     ],
-    args: [],
+    args: [
+      {
+        name: "file",
+        flag: "config",
+        about: "selects the account and region; by default those of all clusters known here",
+        optional: true,
+        completion: "file",
+      },
+    ],
     flags: [
       {
         name: "config",

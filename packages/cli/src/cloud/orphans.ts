@@ -47,7 +47,7 @@ export const run: Run = async (call, shell) => {
   const known = await knownClusters(shell);
   const places = plan === null ? known.places : plan.cloud === null ? [] : [plan.cloud];
   if (places.length === 0) {
-    const hint = "--config FILE says where to look: any cluster file with that provider and region";
+    const hint = "aether cloud orphans FILE says where to look: any cluster file with that provider and region";
     throw new Failure(exit.notFound, "no cluster in a cloud is known here", hint);
   }
   const found: Found[] = [];

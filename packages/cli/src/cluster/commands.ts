@@ -50,7 +50,15 @@ export const clusterCommands: readonly CommandSpec[] = [
       { line: "aether cluster bootstrap --config cluster.toml --dry-run", about: "what it would make, and what that costs" },
       { line: "aether cluster bootstrap --config cluster.toml --from-backup /mnt/backup.git@4f1c2ab9", about: "with that state" },
     ],
-    args: [],
+    args: [
+      {
+        name: "file",
+        flag: "config",
+        about: "the cluster's file (cluster.toml here; one for this computer is written when there is none)",
+        optional: true,
+        completion: "file",
+      },
+    ],
     flags: [
       {
         name: "config",
@@ -89,9 +97,9 @@ export const clusterCommands: readonly CommandSpec[] = [
       { line: "aether cluster apply --config cluster.toml --dry-run", about: "what differs, and nothing else" },
       { line: "aether cluster apply --config cluster.toml", about: "asks, then applies it" },
     ],
-    args: [],
+    args: [{ name: "file", flag: "config", about: "the cluster's file", completion: "file" }],
     flags: [
-      { name: "config", kind: "text", placeholder: "FILE", about: "the cluster's file", required: true, completion: "file" },
+      { name: "config", kind: "text", placeholder: "FILE", about: "the cluster's file", completion: "file" },
       { name: "dry-run", kind: "switch", about: "print what differs; change nothing" },
       { name: "skip-route-check", kind: "switch", about: "on hosts: do not try changed routes first" },
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
@@ -144,7 +152,13 @@ export const clusterCommands: readonly CommandSpec[] = [
     ],
     args: [],
     flags: [
-      { name: "nodes", kind: "integer", placeholder: "N", about: "how many members: 1 to 7, preferably odd" },
+      {
+        name: "members",
+        aliases: ["nodes"],
+        kind: "integer",
+        placeholder: "N",
+        about: "how many members: 1 to 7, preferably odd",
+      },
       { name: "agents", kind: "integer", placeholder: "N", about: "how many agents; 0 removes them" },
       {
         name: "host",

@@ -49,11 +49,14 @@ const isLocal = (s: Scaling): s is LocalScaling => isMadeHere(s.journal);
 const isMadeHere = (journal: Journal | null): boolean => journal?.provider === "local";
 
 export const run: Run = async (call, shell) => {
-  const [size, count] = [call.integer("nodes"), call.integer("agents")];
+  const [size, count] = [call.integer("members"), call.integer("agents")];
   if (size === undefined && count === undefined)
-    throw usage("--nodes or --agents is required", "for example: aether cluster scale --nodes 5");
+    throw usage("--members or --agents is required", "for example: aether cluster scale --members 5");
   if (size !== undefined && (size < 1 || size > sizeMax)) {
-    throw usage(`--nodes ${size}: a number from 1 to ${sizeMax} is expected`, "3 survive the loss of one, 5 of two, 7 of three");
+    throw usage(
+      `--members ${size}: a number from 1 to ${sizeMax} is expected`,
+      "3 survive the loss of one, 5 of two, 7 of three",
+    );
   }
   const connection = await connect(call, shell);
   const { name } = connection.context.cluster;

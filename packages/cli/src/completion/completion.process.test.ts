@@ -34,8 +34,10 @@ describe("completion in bash", () => {
   };
 
   it("knows the commands at every level, and none that is for scripts", () => {
-    expect(tab("aether ")).toEqual(expect.arrayContaining(["cluster", "node", "settings", "events", "version"]));
+    expect(tab("aether ")).toEqual(expect.arrayContaining(["cluster", "node", "setting", "events", "version"]));
     expect(tab("aether ")).not.toContain("__complete");
+    expect(tab("aether ")).not.toContain("settings");
+    expect(tab("aether volume backup ")).toEqual(["create", "list"]);
     expect(tab("aether cluster st")).toEqual(["status", "start", "stop"]);
     expect(tab("aether agent token ")).toEqual(["create", "list", "revoke"]);
     expect(tab("aether -o json cluster b")).toEqual(["bootstrap"]);

@@ -34,7 +34,7 @@ export const dashboardCommands: readonly CommandSpec[] = [
     load: () => import("./open.ts"),
   },
   {
-    path: ["dashboard", "sessions"],
+    path: ["dashboard", "session", "list"],
     summary: "Show who is signed in, and the links that are not used yet",
     examples: [{ line: "aether dashboard sessions", about: "" }],
     args: [],
@@ -43,7 +43,7 @@ export const dashboardCommands: readonly CommandSpec[] = [
     load: () => import("./sessions.ts"),
   },
   {
-    path: ["dashboard", "revoke"],
+    path: ["dashboard", "session", "revoke"],
     summary: "Sign a browser out, or void a link",
     examples: [
       { line: "aether dashboard revoke 3f9a1c07b2e4", about: "" },

@@ -11,10 +11,11 @@ import { jobsTable } from "./jobs.ts";
 import { readServices, servicesNamed, withApplications } from "./targets.ts";
 import { paintState, releaseText } from "./text.ts";
 
-/** `aether apps [NAME]`. */
+/** `aether app list` and `aether app show NAME`. */
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async ({ api }) => {
-    const name = call.args["name"] === "list" ? undefined : call.args["name"];
+    // The released `apps list` has "list" as its NAME, and shows all.
+    const name = call.args["name"] === "list" && call.command.path[1] === "list" ? undefined : call.args["name"];
     const read = async () =>
       servicesNamed(await readServices(api), name).toSorted((a, b) => a.application.localeCompare(b.application));
     const table = (list: readonly ServiceShown[]): string =>

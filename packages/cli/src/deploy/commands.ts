@@ -1,4 +1,4 @@
-/** `aether deploy …`, `aether apps`, `aether scale` and `aether rollback`, as data. */
+/** `aether init`, `aether deploy` and `aether app …`, as data. */
 import type { CommandSpec, Flag } from "../shell/command.ts";
 import { allOutputs, detach, reason, tableAndJson, timeout, yes } from "../shell/flags.ts";
 
@@ -17,11 +17,11 @@ const wait: Flag = { name: "wait", kind: "switch", about: "follow it through all
 const watch: Flag = { name: "watch", short: "w", kind: "switch", about: "keep showing changes" };
 
 const verb = (name: string, summary: string, flags: readonly Flag[] = []): CommandSpec => ({
-  path: ["deploy", name],
+  path: ["app", name],
   summary,
   examples: [
-    { line: ["aether", "deploy", name].join(" "), about: "when one application is being deployed" },
-    { line: ["aether", "deploy", name, "shop"].join(" "), about: "" },
+    { line: ["aether", "app", name].join(" "), about: "when one application is being deployed" },
+    { line: ["aether", "app", name, "shop"].join(" "), about: "" },
   ],
   args: [target],
   flags: [...flags, reason, ...following],
@@ -79,17 +79,17 @@ export const deployCommands: readonly CommandSpec[] = [
     flags: [watch],
     load: () => import("./status.ts"),
   },
-  verb("promote", "End the current step or wait, and go to the next", [
+  verb("promote", "End a deployment's current step or wait, and go to the next", [
     { name: "full", kind: "switch", about: "go straight to 100%" },
     { name: "force", kind: "switch", about: "although the candidate was judged worse" },
     wait,
   ]),
-  verb("rollback", "Return the traffic to the stable release; stop the candidate"),
-  verb("complete", "End the hold at 100%, and stop the old instances"),
-  verb("pause", "Stay at the current share; a bad release is still rolled back"),
-  verb("resume", "Go on after a pause, or observe the step once more", [wait]),
+  verb("cancel", "Cancel a deployment: return the traffic to the stable release"),
+  verb("complete", "End a deployment's hold at 100%, and stop the old instances"),
+  verb("pause", "Keep a deployment at its share; a bad release is still rolled back"),
+  verb("resume", "Continue a paused deployment, or observe its step once more", [wait]),
   {
-    path: ["deploy", "list"],
+    path: ["app", "deployment", "list"],
     summary: "Show the newest deployment of each service",
     examples: [{ line: "aether deploy list", about: "" }],
     args: [],
@@ -106,12 +106,13 @@ export const deployCommands: readonly CommandSpec[] = [
   },
   {
     ...verb("show", "Show a deployment's steps and verdicts, with their counts"),
+    path: ["app", "deployment", "show"],
     examples: [{ line: "aether deploy show web.3", about: "" }],
     flags: [],
     load: () => import("./status.ts"),
   },
   {
-    path: ["rollback"],
+    path: ["app", "rollback"],
     summary: "Take back a deployment, or return to the release before",
     about:
       "A deployment under way is rolled back. After a completed one, the earlier\nrelease starts at full size, and gets all traffic at once.",
@@ -125,7 +126,7 @@ export const deployCommands: readonly CommandSpec[] = [
     load: () => import("./rollback.ts"),
   },
   {
-    path: ["scale"],
+    path: ["app", "scale"],
     summary: "Set the number of a service's instances",
     about: "It is also the floor for scaling by itself. For nodes: aether cluster scale.",
     examples: [{ line: "aether scale my-service --instances 5", about: "" }],
@@ -139,19 +140,25 @@ export const deployCommands: readonly CommandSpec[] = [
     load: () => import("./scale.ts"),
   },
   {
-    path: ["apps"],
+    path: ["app", "list"],
     summary: "Show the applications' services, releases and addresses",
-    examples: [
-      { line: "aether apps", about: "" },
-      { line: "aether apps shop -o wide", about: "one application" },
-    ],
-    args: [{ ...target, about: "an application or a service" }],
+    examples: [{ line: "aether app list", about: "" }],
+    args: [{ ...target, about: "only this application or service" }],
     flags: [watch],
     outputs: allOutputs,
     load: () => import("./apps.ts"),
   },
   {
-    path: ["apps", "remove"],
+    path: ["app", "show"],
+    summary: "Show one application's services, releases and addresses",
+    examples: [{ line: "aether app show shop -o wide", about: "" }],
+    args: [{ name: "name", about: "an application or a service", completion: "app" }],
+    flags: [watch],
+    outputs: allOutputs,
+    load: () => import("./apps.ts"),
+  },
+  {
+    path: ["app", "remove"],
     summary: "Drain an application or a service, and stop it",
     about: "Its routes and history go; its volumes stay. Jobs go with the last service.",
     examples: [{ line: "aether apps remove shop", about: "asks first" }],

@@ -15,6 +15,7 @@ import { pinnedPolicy } from "../scaling/pin-model.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, usage } from "../shell/failure.ts";
 import { refuseOtherKind } from "../shell/file-kind.ts";
+import { currentSpelling } from "../shell/old-spellings.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
 import { suggest } from "../shell/suggest.ts";
@@ -65,14 +66,17 @@ export const run: Run = async (call, shell) => {
 
 const blueprintPath = (call: Invocation): string => call.args["file"] ?? blueprintDefault;
 
-async function readBlueprint(call: Invocation, shell: Shell): Promise<Blueprint> {
+export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blueprint> {
   const [path, stage] = [blueprintPath(call), call.text("stage")];
   const strategy = strategies.find((each) => each === call.text("strategy"));
   if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
   const verb = /[./]/.test(path)
     ? undefined
     : suggest(path, ["status", "promote", "rollback", "complete", "pause", "resume", "list", "show", "history"]);
-  const hint = verb === undefined ? "name a blueprint, or write an example: aether init" : `did you mean: aether deploy ${verb}`;
+  const hint =
+    verb === undefined
+      ? "name a blueprint, or write an example: aether init"
+      : `did you mean: aether ${currentSpelling(`deploy ${verb}`)}`;
   if (/\.jar$/i.test(path)) throw usage("that is a program, not a blueprint", hint);
   const text = await readTextFile(path, { what: "the blueprint", hint, decode: decodeToml });
   refuseOtherKind(path, text, "blueprint");

@@ -20,7 +20,7 @@ export const run: Run = (call, shell) =>
   });
 
 async function chosen(api: Api, call: Invocation): Promise<readonly DeploymentSummary[]> {
-  if (call.command.path[1] === "list")
+  if (call.command.path.at(-1) === "list")
     return call.switched("all")
       ? await readDeployments(api)
       : (await readServices(api)).flatMap(({ deployment }) => deployment ?? []);

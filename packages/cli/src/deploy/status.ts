@@ -18,10 +18,10 @@ import { countsText, nextText, stateText, statusText, stuckText } from "./text.t
 /** `live`: the counts of this moment. */
 type Status = DeploymentShown & { readonly live: Judgement | null };
 
-/** `aether deploy status|show [NAME]`. */
+/** `aether app status` and `aether app deployment show`. */
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async ({ api }) => {
-    const isShow = call.command.path[1] === "show";
+    const isShow = call.command.path.at(-1) === "show";
     const named = await deploymentsNamed(api, call.args["name"]);
     const read = () => Promise.all(named.map(({ id }) => readStatus(api, id)));
     const text = (all: readonly Status[]): string =>

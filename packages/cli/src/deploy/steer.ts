@@ -9,7 +9,8 @@ type Verb = "promote" | "rollback" | "complete" | "pause" | "resume";
 /** `aether deploy promote|rollback|complete|pause|resume [NAME]`. */
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
-    const [{ api }, verb] = [connection, call.command.path[1] as Verb];
+    const { api } = connection;
+    const verb = call.command.path[1] === "cancel" ? "rollback" : (call.command.path[1] as Verb);
     const all = ofOneApplication(await deploymentsNamed(api, call.args["name"]), call);
     const body = {
       reason: call.text("reason"),

@@ -36,9 +36,9 @@ export function withNode(call: Invocation, shell: Shell, use: (api: Api, node: s
 }
 
 export function becauseOf(call: Invocation): { readonly because: string } {
-  const because = call.text("because")?.trim() ?? "";
+  const because = call.text("reason")?.trim() ?? "";
   if (because === "" || because.length > 500)
-    throw usage("--because takes 1 to 500 characters", "it is written into the log, for whoever asks later why");
+    throw usage("--reason takes 1 to 500 characters", "it is written into the log, for whoever asks later why");
   return { because };
 }
 

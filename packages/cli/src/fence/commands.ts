@@ -6,13 +6,14 @@ import { stale } from "../shell/stale.ts";
 export const powerActions = ["on", "off", "reset", "boot", "eject", "status"] as const;
 export const powerAction = { name: "action", about: "on, off, reset, boot, eject or status", completion: powerActions };
 export const bootFrom: Flag = {
-  name: "from",
+  name: "boot-source",
+  aliases: ["from"],
   kind: "text",
   placeholder: "SOURCE",
   about: "for boot: pxe, cdrom, usb, or the URL of an image for the BMC's virtual media",
 };
 
-const because: Flag = { ...reason, name: "because", required: true };
+const because: Flag = { ...reason, aliases: ["because"], required: true };
 const ofNode = { args: [nodeArgument], flags: [], outputs: tableAndJson };
 const change = (verb: "cancel" | "lock" | "unlock") => ({
   ...ofNode,
@@ -22,7 +23,7 @@ const change = (verb: "cancel" | "lock" | "unlock") => ({
 
 export const fenceCommands: readonly CommandSpec[] = [
   {
-    path: ["fence"],
+    path: ["fence", "start"],
     summary: "Cut a node's power, prove that it is off, and move its work",
     about:
       "The cluster does this by itself for a silent node. This command also fences a\n" +
@@ -31,12 +32,17 @@ export const fenceCommands: readonly CommandSpec[] = [
     examples: [
       { line: "aether fence box7 --because 'it hangs'", about: "and follow the steps" },
       { line: "aether fence --held batch --because 'rack 7'", about: "many are silent at once" },
-      { line: "aether fence --because 'it hangs' lock", about: "a node named like a command" },
     ],
     args: [{ ...nodeArgument, optional: true }],
     flags: [
       because,
-      { name: "held", kind: "text", placeholder: "POOL", about: "instead of NODE: all that this pool's guard holds" },
+      {
+        name: "held",
+        replacesArgument: true,
+        kind: "text",
+        placeholder: "POOL",
+        about: "instead of NODE: all that this pool's guard holds",
+      },
       yes,
       detach,
       timeout("how long to follow without progress (5m)"),
@@ -69,7 +75,7 @@ export const fenceCommands: readonly CommandSpec[] = [
     path: ["fence", "history"],
     summary: "Show every step of a node's fences, locks and power",
     examples: [{ line: "aether fence history box7", about: "" }],
-    flags: [{ name: "last", kind: "integer", placeholder: "N", about: "the newest N entries (100)" }],
+    flags: [{ name: "limit", aliases: ["last"], kind: "integer", placeholder: "N", about: "the newest N entries (100)" }],
     load: () => import("./history.ts"),
   },
   {

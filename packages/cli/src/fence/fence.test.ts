@@ -86,14 +86,14 @@ describe("the command line", () => {
   it.each([
     ["fence confrim a1 --because x --yes", "did you mean: aether fence confirm"],
     ["fence lst", "did you mean: aether fence list"],
-    ["fence a1 cancel --because x --yes", "see: aether fence --help"],
-    ["fence --because x lock a1", "see: aether fence --help"],
+    ["fence a1 cancel --because x --yes", "see: aether fence start --help"],
+    ["fence --because x lock a1", "see: aether fence start --help"],
   ])("%s fences nobody", (line, hint) => {
     expect(() => typed(line)).toThrow(expect.objectContaining({ hint }));
   });
 
   it("can name a node that is called like a verb", () => {
-    expect(typed("fence --because x lock")).toMatchObject({ command: { path: ["fence"] }, args: { node: "lock" } });
+    expect(typed("fence --because x lock")).toMatchObject({ command: { path: ["fence", "start"] }, args: { node: "lock" } });
     expect(typed("fence lock lock --because x")).toMatchObject({ command: { path: ["fence", "lock"] }, args: { node: "lock" } });
   });
 });

@@ -21,7 +21,7 @@ import { nextText, some } from "./text.ts";
 export const run: Run = (call, shell) => {
   const [body, pool] = [becauseOf(call), call.text("held")];
   if ((pool === undefined) === (call.args["node"] === undefined))
-    throw usage("name either a node or --held POOL", "see: aether fence --help");
+    throw usage("name either a node or --held POOL", "see: aether fence start --help");
   if (pool !== undefined) return withFences(call, shell, (api) => fenceHeld(api, pool, call, shell));
   return withNode(call, shell, async (api, node) => {
     const { state, contact } = await readFence(api, node);

@@ -9,8 +9,8 @@ import { readFence, withNode } from "./api.ts";
 /** `aether fence history NODE`, also of a node that is gone. With `-o json`, one entry a line. */
 export const run: Run = (call, shell) =>
   withNode(call, shell, async (api, node) => {
-    const count = call.integer("last") ?? 100;
-    if (count < 1) throw usage("--last must be at least 1", "for example --last 20");
+    const count = call.integer("limit") ?? 100;
+    if (count < 1) throw usage("--limit must be at least 1", "for example --limit 20");
     const read = (noun: string) => newestEntries(api, noun, node, count).catch(unknownNoun);
     const own = (entry: EntryAnswer): EntryAnswer => ({ ...entry, events: entry.events.filter(({ id }) => id === node) });
     const entries = (await Promise.all(["fence", "fencing", "power"].map(read)))
@@ -22,7 +22,7 @@ export const run: Run = (call, shell) =>
       await readFence(api, node);
       return shell.err(`the log holds no fence of ${node}\n`);
     }
-    if (entries.length === count) shell.err(`note: these are the newest ${count} entries; --last N shows more\n`);
+    if (entries.length === count) shell.err(`note: these are the newest ${count} entries; --limit N shows more\n`);
     const steps = entries.flatMap((entry) =>
       entry.events.map((event) => ({ entry, text: fenceStepText(event, entry) ?? event.type })),
     );

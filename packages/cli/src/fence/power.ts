@@ -29,7 +29,7 @@ export function powerOperation(call: Invocation, shell: Shell): (api: Api, node:
       `${JSON.stringify(call.arg("action"))} is none of ${powerActions.join(", ")}`,
       "for example: aether node power n2 status",
     );
-  const from = call.text("from");
+  const from = call.text("boot-source");
   if ((action === "boot") !== (from !== undefined))
     throw usage("the action boot and --from go together", "for example: aether node power box7 boot --from pxe");
   if (action === "status") return (api, node) => showStatus(api, node, call, shell);
@@ -61,7 +61,7 @@ function bootOrder(from: string): BootOrder {
   if (device !== undefined) return { from: device };
   if (imageUrl.pattern.test(from)) return { from: "image", image: from };
   throw usage(
-    `--from takes pxe, cdrom, usb, or ${imageUrl.expected}`,
+    `--boot-source takes pxe, cdrom, usb, or ${imageUrl.expected}`,
     "the BMC fetches the image itself, so put it on a web server",
   );
 }

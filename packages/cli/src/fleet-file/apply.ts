@@ -1,4 +1,4 @@
-/** `aether apply`. */
+/** The part of `aether apply` that takes fleet files and the cluster's own file. */
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/api/client-paths";
 import { fileKeyOf } from "@aether/core/declared/keys";
@@ -123,7 +123,7 @@ function summary(
 
 function refuseUnfit({ file, tree }: Document, isAlone: boolean, call: Invocation): void {
   if (file === "standard input" || /\.json$/i.test(file))
-    throw usage(printable(`${file} has [cluster], and a cluster's own file is TOML on a disk`), "name that file with -f");
+    throw usage(printable(`${file} has [cluster], and a cluster's own file is TOML on a disk`), "name that file");
   const mixed = allKinds.map(fileKeyOf).find((key) => key in tree);
   if (mixed !== undefined)
     throw usage(
@@ -139,7 +139,6 @@ async function applyClusterFile({ file }: Document, call: Invocation, shell: She
   const asCluster: Invocation = {
     ...call,
     text: (flag) => (flag === "config" ? file : call.text(flag)),
-    duration: () => undefined,
     switched: (flag) => flag !== "skip-route-check" && call.switched(flag),
   };
   return await clusterApply(asCluster, shell);

@@ -1,6 +1,6 @@
 /** `aether apply`, `aether export`, and the lists of what they declare, as data. */
 import type { CommandSpec, Group } from "../shell/command.ts";
-import { allOutputs, tableAndJson } from "../shell/flags.ts";
+import { allOutputs, detach, tableAndJson, timeout } from "../shell/flags.ts";
 
 const listed = [
   {
@@ -24,23 +24,29 @@ export type Listed = (typeof listed)[number];
 
 export const listedKind = (noun: string): Listed["kind"] | undefined => listed.find((each) => each.noun === noun)?.kind;
 
-export const fleetFileGroups: readonly Group[] = listed.map(({ noun, summary }) => ({ path: [noun], summary }));
+export const fleetFileGroups: readonly Group[] = [
+  { path: ["fleet"], summary: "What fleet files declare: classes, profiles, networks, enrollment" },
+  ...listed.map(({ noun, summary }) => ({ path: ["fleet", noun], summary })),
+];
 
 export const fleetFileCommands: readonly CommandSpec[] = [
   {
     path: ["apply"],
-    summary: "Plan fleet files, and apply them all at once",
+    summary: "Apply workload, blueprint, fleet and cluster files",
     about:
-      "Fleet files declare networks, disk policies, profiles, classes, pools, enrollment\n" +
-      "rules and fixed nodes, in TOML or JSON: see docs/fleet-files.md. It asks before\n" +
-      "it removes objects, displaces workloads, or records your consent to wipe disks.\n" +
-      "A cluster's own file is handed to `aether cluster apply`.",
+      "A file's keys tell its kind. Cluster and fleet files are applied first. Workload\n" +
+      "files and blueprints follow in their order, as by `aether run` and `aether deploy`,\n" +
+      "up to the first that fails; with -o json each prints its own result.\n" +
+      "Fleet files (docs/fleet-files.md) are planned together and applied all at once. It\n" +
+      "asks before it removes objects, displaces workloads, or records your consent to\n" +
+      "wipe disks. A folder, and - for standard input, hold only fleet and cluster files.",
     examples: [
-      { line: "aether apply -f fleet.toml --dry-run", about: "the changes and their revision" },
-      { line: "aether apply -f fleet.toml --revision 5f3a9c1e5f3a9c1e", about: "exactly those, or nothing" },
-      { line: "aether apply -f fleet/ --prune", about: "also removes what no file has" },
+      { line: "aether apply db.toml blueprint.toml", about: "a workload, then an application" },
+      { line: "aether apply fleet.toml --dry-run", about: "the changes and their revision" },
+      { line: "aether apply fleet.toml --revision 5f3a9c1e5f3a9c1e", about: "exactly those, or nothing" },
+      { line: "aether apply fleet/ --prune", about: "also removes what no file has" },
     ],
-    args: [],
+    args: [{ name: "file", flag: "file", about: "a file, a folder, or - for standard input", many: true, completion: "file" }],
     flags: [
       {
         name: "file",
@@ -48,7 +54,6 @@ export const fleetFileCommands: readonly CommandSpec[] = [
         kind: "text",
         placeholder: "FILE|DIR",
         about: "a file, a folder of files, or - for standard input",
-        required: true,
         many: true,
         completion: "file",
       },
@@ -61,12 +66,14 @@ export const fleetFileCommands: readonly CommandSpec[] = [
       },
       { name: "prune", kind: "switch", about: "remove the objects, pools too, that the files do not have" },
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
+      { ...detach, about: "do not follow workloads and deployments" },
+      timeout("how long to follow a workload, a deployment or a member without progress"),
     ],
     outputs: tableAndJson,
-    load: () => import("./apply.ts"),
+    load: () => import("./apply-files.ts"),
   },
   {
-    path: ["export"],
+    path: ["fleet", "export"],
     summary: "Print all declared objects as a fleet file",
     examples: [
       { line: "aether export > fleet.toml", about: "applying it changes nothing" },
@@ -91,18 +98,18 @@ export const fleetFileCommands: readonly CommandSpec[] = [
   },
   ...listed.flatMap((each): CommandSpec[] => [
     {
-      path: [each.noun, "list"],
+      path: ["fleet", each.noun, "list"],
       summary: `Show the ${each.plural} and how many machines use them`,
-      examples: [{ line: `aether ${each.noun} list`, about: "" }],
+      examples: [{ line: ["aether", "fleet", each.noun, "list"].join(" "), about: "" }],
       args: [],
       flags: [],
       outputs: allOutputs,
       load: async () => ({ run: (await import("./objects.ts")).list(each) }),
     },
     {
-      path: [each.noun, "show"],
+      path: ["fleet", each.noun, "show"],
       summary: `Show all keys of one of the ${each.plural}, and what uses it`,
-      examples: [{ line: `aether ${each.noun} show ${each.example}`, about: "" }],
+      examples: [{ line: ["aether", "fleet", each.noun, "show", each.example].join(" "), about: "" }],
       args: [{ name: "name", about: "its name", completion: each.noun }],
       flags: [],
       outputs: tableAndJson,

@@ -49,7 +49,7 @@ async function filesAt(path: string): Promise<readonly string[]> {
   });
   const files = names.filter((name) => /^[^.].*\.(?:toml|json)$/i.test(name)).toSorted();
   if (files.length === 0)
-    throw usage(`${printable(path)} has no .toml or .json file`, "folders inside it are not searched: name each with -f");
+    throw usage(`${printable(path)} has no .toml or .json file`, "folders inside it are not searched: name each of them");
   return files.map((name) => join(path, name));
 }
 

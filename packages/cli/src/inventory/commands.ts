@@ -1,7 +1,7 @@
 import type { CommandSpec } from "../shell/command.ts";
 
 export const inventoryCommand: CommandSpec = {
-  path: ["inventory"],
+  path: ["node", "inventory"],
   summary: "Print the nodes as a dynamic inventory for Ansible",
   about:
     "Groups: pool_NAME, class_NAME, label_KEY, label_KEY_VALUE, role_member and\n" +

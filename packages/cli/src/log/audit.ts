@@ -17,8 +17,8 @@ export const run: Run = async (call, shell) => {
   const member = call.text("member");
   const api = member === undefined ? connection.api : await memberApi(connection, member);
   const head = await api.call<MemberAnswer>("GET", apiPaths.health.member);
-  const to = Math.min(call.integer("to") ?? head.applied, head.applied);
-  const from = call.integer("from") ?? Math.max(1, head.first);
+  const to = Math.min(call.integer("to-index") ?? head.applied, head.applied);
+  const from = call.integer("from-index") ?? Math.max(1, head.first);
   if (from > to) throw new Failure(exit.usage, `nothing lies from ${from} to ${to}`, `${head.node} has applied ${head.applied}`);
   const { recoveries } = await api.call<Partial<ClusterAnswer>>("GET", `${apiPaths.cluster.get}?consistency=stale`);
   const retired = retiredCas(await findRotation(api));

@@ -53,7 +53,7 @@ export const logCommands: readonly CommandSpec[] = [
     args: [],
     flags: [
       from,
-      { name: "to", kind: "integer", placeholder: "INDEX", about: "last index wanted" },
+      { name: "to-index", aliases: ["to"], kind: "integer", placeholder: "INDEX", about: "last index wanted" },
       { name: "member", kind: "text", placeholder: "NODE", about: "ask this member for its copy", completion: "node" },
     ],
     outputs: tableAndJson,

@@ -86,7 +86,7 @@ async function startOf(api: Api, held: Span, { from, sinceMs, last, thing, follo
 }
 
 function queryOf(call: Invocation): Query {
-  const [thing, since, from] = [call.text("for"), call.text("since"), call.integer("from")];
+  const [thing, since, from] = [call.text("for"), call.text("since"), call.integer("from-index")];
   if (thing !== undefined) parseThing(thing);
   const sinceMs = since === undefined ? undefined : parseMoment(since, Date.now(), "start");
   if (sinceMs === null)

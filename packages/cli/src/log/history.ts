@@ -16,7 +16,7 @@ export const run: Run = async (call, shell) => {
   const thing = await storedThing(connection.api, call.arg("thing"), shell);
   const { noun, id } = parseThing(thing);
   const path = `${apiPaths.log.history(noun, id)}?${consistencyOf(call)}`;
-  let from = call.integer("from") ?? 1;
+  let from = call.integer("from-index") ?? 1;
   let shown = 0;
   for (let left = call.integer("limit") ?? Number.MAX_SAFE_INTEGER; left > 0;) {
     const wanted = Math.min(left, pageEntries);

@@ -8,7 +8,7 @@ import { stale } from "../shell/stale.ts";
 
 export const machineGroups: readonly Group[] = [
   { path: ["machine"], summary: "Hardware, from a bare box to an active node and back" },
-  { path: ["enrollment"], summary: "The rules that give machines their class and name" },
+  { path: ["fleet", "enrollment"], summary: "The rules that give machines their class and name" },
 ];
 
 export const machinePowerActions = [...powerActions, "confirm-off"] as const;
@@ -84,7 +84,7 @@ export const machineCommands: readonly CommandSpec[] = [
   },
   {
     ...about("history", "Show a machine's timeline, with the time of each step", ["worker-1 --watch", "follow an installation"]),
-    flags: [number("last", "only the newest N entries (200)"), watch("print new steps until Ctrl-C")],
+    flags: [{ ...number("limit", "only the newest N entries (200)"), aliases: ["last"] }, watch("print new steps until Ctrl-C")],
     load: () => import("./history.ts"),
   },
   {
@@ -169,13 +169,13 @@ export const machineCommands: readonly CommandSpec[] = [
       "Switch a machine, boot it from an image, or read its power",
       ["worker-1 status", ""],
       ["m-000007 boot --from https://files.example.org/aether.img", "by virtual media"],
-      ["worker-1 confirm-off --because unplugged", "without a BMC"],
+      ["worker-1 confirm-off --reason unplugged", "without a BMC"],
     ),
     about: "It is `aether node power`, also before the machine has a node. confirm-off is\n`aether fence confirm`.",
     args: [machine, { name: "action", about: machinePowerActions.join(", "), completion: machinePowerActions }],
     flags: [
       bootFrom,
-      { ...text("because", "for confirm-off: how you know"), placeholder: "TEXT" },
+      { ...reason, aliases: ["because"], about: "for confirm-off: how you know" },
       yes,
       detach,
       timeout("how long to follow (5m)"),
@@ -194,7 +194,7 @@ export const machineCommands: readonly CommandSpec[] = [
     load: async () => ({ run: (await import("./power.ts")).bmc }),
   },
   {
-    path: ["enrollment", "list"],
+    path: ["fleet", "enrollment", "list"],
     summary: "Show the fixed nodes and the rules, in the order in which they win",
     examples: [{ line: "aether enrollment list", about: "" }],
     args: [],
@@ -203,7 +203,7 @@ export const machineCommands: readonly CommandSpec[] = [
     load: async () => ({ run: (await import("./enrollment.ts")).list }),
   },
   {
-    path: ["enrollment", "explain"],
+    path: ["fleet", "enrollment", "explain"],
     summary: "Show why each rule and each disk matches a machine or not",
     examples: [{ line: "aether enrollment explain m-000007", about: "" }],
     args: [machine],

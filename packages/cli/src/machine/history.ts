@@ -10,8 +10,8 @@ import { Timeline, timelineHead } from "./timeline.ts";
 /** `aether machine history MACHINE`, also of one that was forgotten. With `-o json`, one entry a line. */
 export const run: Run = (call, shell) =>
   withMachines(call, shell, async (api) => {
-    const count = call.integer("last") ?? 200;
-    if (count < 1) throw usage("--last must be at least 1", "for example --last 20");
+    const count = call.integer("limit") ?? 200;
+    if (count < 1) throw usage("--limit must be at least 1", "for example --limit 20");
     const found = await readMachine(api, call.arg("machine")).catch((error: unknown) => {
       if (error instanceof Failure && error.reason === "not_found") return error;
       throw error;
@@ -24,7 +24,7 @@ export const run: Run = (call, shell) =>
       const { entry, text } = timeline.tell(one);
       shell.out(call.output === "json" ? `${JSON.stringify(entry)}\n` : text);
     };
-    if (entries.length === count) shell.err(`note: these are the newest ${count} entries; --last N shows more\n`);
+    if (entries.length === count) shell.err(`note: these are the newest ${count} entries; --limit N shows more\n`);
     if (call.output !== "json") shell.out(timelineHead);
     for (const entry of entries) print(entry);
     if (call.switched("watch"))

@@ -25,7 +25,7 @@ export const run: Run = async (call, shell) => {
     const given = call.args["node"];
     const { members } = await viewCluster(connection, shell.home);
     const chosen = given === undefined ? members : members.filter(({ name }) => name === sameNode(given, members));
-    const limit = call.integer("lines") ?? linesByDefault;
+    const limit = call.integer("limit") ?? linesByDefault;
     if (given !== undefined) {
       // An agent may be called node-3, which is also a spelling of the member n3.
       const isAgent = chosen[0]?.name !== given && (await peekNode(connection.api, given))?.member === 0;

@@ -18,7 +18,7 @@ export const showHistory: Run = async (call, shell) => {
   const given = call.args["node"];
   if (given === undefined) throw usage("the history is of one node", "for example: aether node top n1 --history");
   if (call.switched("watch")) throw usage("--watch does not go with the history", "for charts that move: aether dashboard");
-  const lastMs = spanOf("last", call.text("last") ?? "1h", twoWeeksMs);
+  const lastMs = spanOf("since", call.text("since") ?? "1h", twoWeeksMs);
   const read = async ({ api }: Connection) =>
     api.call<Series>("GET", `${apiPaths.telemetry.series(await nodeNamed(api, given))}?lastMs=${lastMs}`);
   const series = await withFeature("histories of telemetry", call, shell, read, 5);

@@ -23,7 +23,7 @@ const everyMs = 5_000;
 const requestsAtOnce = 4;
 
 export const run: Run = (call, shell) =>
-  (call.switched("history") || call.text("last") !== undefined ? showHistory : showNewest)(call, shell);
+  (call.switched("history") || call.text("since") !== undefined ? showHistory : showNewest)(call, shell);
 
 const showNewest: Run = (call, shell) =>
   withAgents(call, shell, async ({ api }) => {

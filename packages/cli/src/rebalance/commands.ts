@@ -2,7 +2,7 @@ import type { CommandSpec } from "../shell/command.ts";
 import { tableAndJson, timeout, yes } from "../shell/flags.ts";
 
 export const rebalanceCommand: CommandSpec = {
-  path: ["rebalance"],
+  path: ["workload", "rebalance"],
   summary: "Move instances from full nodes to emptier ones",
   about:
     "It shows the moves, asks, and makes them one at a time. The gain of a move is\n" +
@@ -13,7 +13,7 @@ export const rebalanceCommand: CommandSpec = {
   ],
   args: [],
   flags: [
-    { name: "plan", kind: "switch", about: "show the moves and change nothing" },
+    { name: "dry-run", aliases: ["plan"], kind: "switch", about: "show the moves and change nothing" },
     { name: "pool", kind: "text", placeholder: "POOL", about: "only within this pool" },
     { name: "min-gain", kind: "integer", placeholder: "N", about: "the least gain of a move, 1 to 1000 (default 50)" },
     { name: "max-moves", kind: "integer", placeholder: "N", about: "1 to 100 (default 20)" },

@@ -30,7 +30,7 @@ export const run: Run = (call, shell) =>
     if (answered < asked) shell.err(`note: ${asked - answered} of ${counted(asked, "node")} did not answer\n`);
     if (!complete) shell.err("note: the plan has reached a limit, and more moves may be possible\n");
     const table = renderTable(columns, moves, false, shell.columns);
-    if (call.switched("plan") || moves.length === 0) {
+    if (call.switched("dry-run") || moves.length === 0) {
       printResult(
         call,
         shell,

@@ -7,7 +7,7 @@ const id = { name: "id", about: "the reboot; default: the one that is under way,
 
 export const rebootCommands: readonly CommandSpec[] = [
   {
-    path: ["node", "reboot"],
+    path: ["reboot", "start"],
     summary: "Drain and reboot nodes, a few at a time",
     about:
       "Each node is drained, reboots, must come back with a new boot id and stay in\n" +

@@ -1,11 +1,11 @@
-/** `aether routes …`, `aether entrance …` and `aether tls …`, as data. */
+/** `aether ingress …`, as data. */
 import type { CommandSpec, Flag, Group } from "../shell/command.ts";
 import { allOutputs, detach, tableAndJson, timeout } from "../shell/flags.ts";
 
 export const routeGroups: readonly Group[] = [
-  { path: ["routes"], summary: "Which host, path or port leads to which service" },
-  { path: ["entrance"], summary: "Nodes that take the traffic of services" },
-  { path: ["tls"], summary: "The certificates that entrances show" },
+  { path: ["ingress"], summary: "Entrance nodes, routes and certificates: how traffic reaches services" },
+  { path: ["ingress", "route"], summary: "Which host, path or port leads to which service" },
+  { path: ["ingress", "tls"], summary: "The certificates that entrances show" },
 ];
 
 const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
@@ -14,7 +14,7 @@ const time = (name: string, about: string): Flag => ({ name, kind: "duration", p
 
 export const routeCommands: readonly CommandSpec[] = [
   {
-    path: ["routes", "list"],
+    path: ["ingress", "route", "list"],
     summary: "Show the routes, their URLs and how traffic is split",
     examples: [
       { line: "aether routes list", about: "" },
@@ -26,7 +26,7 @@ export const routeCommands: readonly CommandSpec[] = [
     load: () => import("./list.ts"),
   },
   {
-    path: ["entrance", "list"],
+    path: ["ingress", "list"],
     summary: "Show the entrances and their proxies",
     examples: [{ line: "aether entrance list", about: "" }],
     args: [],
@@ -35,7 +35,7 @@ export const routeCommands: readonly CommandSpec[] = [
     load: () => import("./entrance-list.ts"),
   },
   {
-    path: ["entrance", "open"],
+    path: ["ingress", "open"],
     summary: "Make nodes entrances, or change their settings",
     about:
       "What is not given stays as it is. On a local cluster each node gets a loopback address of its own, and ports from 8080 and 8443 on.",
@@ -77,7 +77,7 @@ export const routeCommands: readonly CommandSpec[] = [
     load: () => import("./entrance-open.ts"),
   },
   {
-    path: ["entrance", "close"],
+    path: ["ingress", "close"],
     summary: "Stop a node's proxy",
     about: "It takes nothing new, and gives open requests 5 s.",
     examples: [{ line: "aether entrance close edge-2", about: "" }],
@@ -87,7 +87,7 @@ export const routeCommands: readonly CommandSpec[] = [
     load: () => import("./entrance-close.ts"),
   },
   {
-    path: ["tls", "list"],
+    path: ["ingress", "tls", "list"],
     summary: "Show the certificate of each host that is routed with TLS",
     examples: [{ line: "aether tls list", about: "" }],
     args: [],
@@ -96,7 +96,7 @@ export const routeCommands: readonly CommandSpec[] = [
     load: () => import("./tls-list.ts"),
   },
   {
-    path: ["tls", "acme"],
+    path: ["ingress", "tls", "acme"],
     summary: "Name the ACME server that issues certificates",
     examples: [{ line: "aether tls acme https://acme-v02.api.letsencrypt.org/directory --agree-terms", about: "Let's Encrypt" }],
     args: [{ name: "directory", about: "the URL of its directory" }],
@@ -109,7 +109,7 @@ export const routeCommands: readonly CommandSpec[] = [
     load: () => import("./tls-acme.ts"),
   },
   {
-    path: ["tls", "renew"],
+    path: ["ingress", "tls", "renew"],
     summary: "Obtain a host's certificate again now",
     about: "For a certificate of your own, the entrances read its secret again.",
     examples: [{ line: "aether tls renew shop.example.com", about: "" }],
@@ -119,7 +119,7 @@ export const routeCommands: readonly CommandSpec[] = [
     load: () => import("./tls-renew.ts"),
   },
   {
-    path: ["tls", "ca"],
+    path: ["ingress", "tls", "ca"],
     summary: "Print the certificate of the cluster's authority",
     examples: [{ line: "aether tls ca > ca.pem", about: "for curl --cacert, or a browser" }],
     args: [],

@@ -4,7 +4,7 @@ import { tableAndJson } from "../shell/flags.ts";
 
 export const scalingCommands: readonly CommandSpec[] = [
   {
-    path: ["scaling"],
+    path: ["app", "autoscale"],
     summary: "Show why a service has its number of instances, and its forecast",
     about: "The table [scaling] of a blueprint turns it on.\nTo set the number: aether scale web --instances 5",
     examples: [

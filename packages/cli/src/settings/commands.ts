@@ -8,7 +8,7 @@ const metric = { name: "metric", about: "cpu_warning, cpu_critical, memory_warni
 
 export const settingCommands: readonly CommandSpec[] = [
   {
-    path: ["settings", "list"],
+    path: ["setting", "list"],
     summary: "Show the settings, sorted by key",
     examples: [
       { line: "aether settings list", about: "all of them" },
@@ -25,11 +25,11 @@ export const settingCommands: readonly CommandSpec[] = [
     load: () => import("./list.ts"),
   },
   {
-    path: ["settings", "get"],
+    path: ["setting", "show"],
     summary: "Show one setting",
     examples: [
-      { line: "aether settings get cpu_warning", about: "the value" },
-      { line: "aether settings get cpu_warning -o json", about: "key, value, version, index" },
+      { line: "aether settings get app/limit", about: "the value" },
+      { line: "aether settings get app/limit -o json", about: "key, value, version, index" },
     ],
     args: [{ name: "key", about: "the setting's key", completion: "setting" }],
     flags: [stale],
@@ -37,13 +37,13 @@ export const settingCommands: readonly CommandSpec[] = [
     load: () => import("./get.ts"),
   },
   {
-    path: ["settings", "set"],
+    path: ["setting", "set"],
     summary: "Write one setting",
     about:
       "VALUE is JSON; what is not JSON is taken as text. A number that would not print back as typed, such as 1.10, is kept as text.",
     examples: [
-      { line: "aether settings set cpu_warning 0.8", about: "whatever it was before" },
-      { line: "aether settings set cpu_warning 0.8 --if-version 3", about: "only if nobody wrote in between" },
+      { line: "aether settings set app/limit 20", about: "whatever it was before" },
+      { line: "aether settings set app/limit 20 --if-version 3", about: "only if nobody wrote in between" },
       { line: "aether settings set app/config @config.json", about: "from a file" },
       { line: "aether settings set app/zip 10115 --string", about: "text, not a number" },
     ],
@@ -59,7 +59,7 @@ export const settingCommands: readonly CommandSpec[] = [
     load: () => import("./set.ts"),
   },
   {
-    path: ["settings", "remove"],
+    path: ["setting", "remove"],
     summary: "Remove one setting",
     examples: [{ line: "aether settings remove app/limit", about: "its history stays" }],
     args: [{ name: "key", about: "the setting's key", completion: "setting" }],
@@ -68,7 +68,7 @@ export const settingCommands: readonly CommandSpec[] = [
     load: () => import("./remove.ts"),
   },
   {
-    path: ["thresholds", "list"],
+    path: ["alert", "threshold", "list"],
     summary: "Show the thresholds",
     examples: [
       { line: "aether thresholds list", about: "" },
@@ -80,7 +80,7 @@ export const settingCommands: readonly CommandSpec[] = [
     load: () => import("./thresholds-list.ts"),
   },
   {
-    path: ["thresholds", "set"],
+    path: ["alert", "threshold", "set"],
     summary: "Set one threshold, a share from 0 to 1",
     about: "A node goes by the narrowest that is set: its own, a label's, its class's, its\npool's, then that of all nodes.",
     examples: [
@@ -93,7 +93,7 @@ export const settingCommands: readonly CommandSpec[] = [
     load: () => import("./thresholds-set.ts"),
   },
   {
-    path: ["thresholds", "unset"],
+    path: ["alert", "threshold", "remove"],
     summary: "Remove the threshold of a group or node, or give that of all its default",
     examples: [{ line: "aether thresholds unset cpu_critical --pool batch", about: "" }],
     args: [metric],

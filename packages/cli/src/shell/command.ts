@@ -29,6 +29,8 @@ export type Completion =
 
 export interface Flag {
   readonly name: string;
+  /** Names that a release gave it: accepted for ever, and absent from help. */
+  readonly aliases?: readonly string[];
   readonly short?: string;
   readonly kind: FlagKind;
   /** What stands for the value in help, "FILE". */
@@ -37,6 +39,8 @@ export interface Flag {
   readonly required?: boolean;
   /** It may be given again and again; only texts may. */
   readonly many?: boolean;
+  /** It is given instead of the command's argument. */
+  readonly replacesArgument?: boolean;
   readonly completion?: Completion;
 }
 
@@ -44,6 +48,8 @@ export interface Argument {
   readonly name: string;
   readonly about: string;
   readonly optional?: boolean;
+  /** A release took it as this flag. The flag is accepted for ever and absent from help, and the command reads the value from it. */
+  readonly flag?: string;
   /** The last argument may take all remaining words. */
   readonly many?: boolean;
   readonly completion?: Completion;
@@ -59,6 +65,8 @@ export type OutputFormat = "table" | "wide" | "json";
 export interface CommandSpec {
   /** ["cluster", "status"]. */
   readonly path: readonly string[];
+  /** Paths that a release gave it; they come from old-spellings.ts. */
+  readonly aliases?: readonly (readonly string[])[];
   /** One line, without a full stop. */
   readonly summary: string;
   /** Further lines of help. */
@@ -94,7 +102,18 @@ export interface Invocation {
 /** A group of commands, "cluster". */
 export interface Group {
   readonly path: readonly string[];
+  readonly aliases?: readonly (readonly string[])[];
   readonly summary: string;
+}
+
+/** The flags that help, completion and the reference show. */
+export const listedFlags = ({ flags, args }: CommandSpec): readonly Flag[] =>
+  flags.filter(({ name }) => !args.some(({ flag }) => flag === name));
+
+/** "FILE", "[NAME]" or "FILE...". */
+export function formatArgument({ name, optional, many }: Argument): string {
+  const word = `${name.toUpperCase()}${many === true ? "..." : ""}`;
+  return optional === true ? `[${word}]` : word;
 }
 
 /** Flags that every command takes. */

@@ -10,33 +10,35 @@ const kinds = {
   "workload file": { keys: "command artifact image kernel runtime", command: (file: string) => `aether run ${file}` },
   "cluster file": {
     keys: "cluster cloud",
-    command: (file: string) =>
-      `aether cluster bootstrap --config ${file}, or for a cluster that runs: aether cluster apply --config ${file}`,
+    command: (file: string) => `aether cluster bootstrap ${file}, or for a cluster that runs: aether cluster apply ${file}`,
   },
   "fleet file": {
     keys: "networks disk_policies profiles classes pools rules nodes host_deployments service_policies",
-    command: (file: string) => `aether apply -f ${file}`,
+    command: (file: string) => `aether apply ${file}`,
   },
 };
 
 export type FileKind = keyof typeof kinds;
 
+/** The kinds whose keys the text has; none when it is not TOML. */
+export function detectKinds(text: string): readonly FileKind[] {
+  const parsed = parseTomlText(text);
+  if ("fault" in parsed) return [];
+  const all = Object.keys(kinds) as FileKind[];
+  return all.filter((kind) => kinds[kind].keys.split(" ").some((key) => Object.hasOwn(parsed.tree, key)));
+}
+
 /** Throws only when the text has keys of exactly one kind, and that is another: a file with a stray key gets its own faults. */
 export function refuseOtherKind(path: string, text: string, wanted: FileKind): void {
-  const parsed = parseTomlText(text);
-  if ("fault" in parsed) {
-    if (/\.(?:ya?ml|hcl|nomad)$/i.test(path))
-      throw usage(
-        `${printable(path)} is not TOML, as a ${wanted} must be`,
-        "docs/coming-from-compose-or-nomad.md has the keys; for an example of an application: aether init",
-      );
-    return;
-  }
-  const found = Object.entries(kinds).filter(([, { keys }]) => keys.split(" ").some((key) => Object.hasOwn(parsed.tree, key)));
-  const [only, second] = found;
-  if (only === undefined || second !== undefined || only[0] === wanted) return;
+  if (/\.(?:ya?ml|hcl|nomad)$/i.test(path) && "fault" in parseTomlText(text))
+    throw usage(
+      `${printable(path)} is not TOML, as a ${wanted} must be`,
+      "docs/coming-from-compose-or-nomad.md has the keys; for an example of an application: aether init",
+    );
+  const [only, second] = detectKinds(text);
+  if (only === undefined || second !== undefined || only === wanted) return;
   // `aether apply` takes the cluster's own file too.
-  if (wanted === "fleet file" && only[0] === "cluster file") return;
+  if (wanted === "fleet file" && only === "cluster file") return;
   const file = printable(/^[\w./~+:@%=-]+$/.test(path) ? path : quoted(path));
-  throw usage(`${path === "-" ? "standard input" : printable(path)} is a ${only[0]}, not a ${wanted}`, only[1].command(file));
+  throw usage(`${path === "-" ? "standard input" : printable(path)} is a ${only}, not a ${wanted}`, kinds[only].command(file));
 }

@@ -5,7 +5,13 @@ export const timeout = (about: string): Flag => ({ name: "timeout", kind: "durat
 export const detach: Flag = { name: "detach", kind: "switch", about: "return as soon as it is decided; do not follow it" };
 export const yes: Flag = { name: "yes", kind: "switch", about: "do not ask" };
 export const reason: Flag = { name: "reason", kind: "text", placeholder: "TEXT", about: "why, for the record" };
-export const from: Flag = { name: "from", kind: "integer", placeholder: "INDEX", about: "first index wanted" };
+export const from: Flag = {
+  name: "from-index",
+  aliases: ["from"],
+  kind: "integer",
+  placeholder: "INDEX",
+  about: "first index wanted",
+};
 export const nodeArgument = { name: "node", about: "the node's name, n2", completion: "node" } as const;
 export const tableAndJson = ["table", "json"] as const;
 export const allOutputs = ["table", "wide", "json"] as const;

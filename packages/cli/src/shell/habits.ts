@@ -31,7 +31,7 @@ const hints: readonly (readonly [typed: string, hint: string])[] = [
   ["uncordon", meant("aether node undrain NODE")],
   ["members, server, cluster-info", meant("aether cluster status")],
   ["config, use-context", meant("aether context list")],
-  ["ingress, expose, port-forward, port", "a route in the blueprint leads to a service; see: aether routes list"],
+  ["expose, port-forward, port", "a route in the blueprint leads to a service; see: aether routes list"],
   ["images, push, pull, build", "programs are uploaded as artifacts; see: aether artifact list"],
   ["namespace, namespaces", meant("aether tenant list")],
   ["secret get, secret show, secret read, secret cat, secret describe, secret inspect", noValue],
@@ -42,13 +42,14 @@ const hints: readonly (readonly [typed: string, hint: string])[] = [
   ["cluster delete, cluster down, cluster rm", meant("aether cluster destroy")],
   ["workload scale", "change replicas in its file, then: aether run FILE"],
   ["fence status", meant("aether fence list")],
-  ["logs --tail", meant("--lines")],
-  ["scale --replicas, scale --count", meant("--instances")],
+  ["logs --tail", meant("--limit")],
+  ["app scale --replicas, app scale --count", meant("--instances")],
   ["run -f, run --file, deploy -f, deploy --file", "name the file without a flag"],
   [
     "run --image, run -p, run -e, run -it, run --rm",
     "that is a key of the workload file; for an example, see: aether run --help",
   ],
+  ["app deploy, app create", meant("aether deploy FILE")],
   ["cp -r", "folders are copied without it"],
 ];
 const habits = new Map(hints.flatMap(([typed, hint]) => typed.split(", ").map((line) => [line, hint] as const)));
@@ -65,11 +66,11 @@ const verbs = new Map<string, readonly string[]>([
 const kinds: readonly (readonly [RegExp, string])[] = [
   [/^(?:pods?|po|jobs?|cronjobs?|workloads?)$/, "workload"],
   [/^(?:nodes?|no)$/, "node"],
-  [/^(?:deployments?|deploy)$/, "deploy"],
+  [/^(?:deployments?|deploy)$/, "app"],
   [/^(?:services?|svc)$/, "service"],
   [/^(?:volumes?|pvc?s?)$/, "volume"],
   [/^secrets?$/, "secret"],
-  [/^(?:ingress(?:es)?|ing|routes?)$/, "routes"],
+  [/^(?:ingress(?:es)?|ing|routes?)$/, "ingress"],
   [/^(?:namespaces?|ns)$/, "tenant"],
 ];
 

@@ -1,5 +1,6 @@
 /** Help, examples first. */
-import { globalFlags, type CommandSpec, type Flag, type Group } from "./command.ts";
+import { formatArgument, globalFlags, listedFlags, type CommandSpec, type Flag, type Group } from "./command.ts";
+import { domains } from "./domains.ts";
 import { nextWords } from "./parse.ts";
 
 const opening = "Aether runs applications on fleets of machines, from one replicated event log.";
@@ -10,17 +11,6 @@ const firstSteps = [
   ["aether logs hello", "read its output"],
   ["aether dashboard", "see it all in a browser"],
 ] as const;
-
-/** The headings of `aether --help`, each with its commands. What has none stands under "Other". */
-const topics: Readonly<Record<string, string>> = {
-  "Start here": "run deploy logs dashboard init",
-  Applications: "apps workload top exec shell cp scale scaling rollback secret volume artifact",
-  Traffic: "routes entrance tls service",
-  "Clusters and nodes": "cluster node agent host cloud backup apply export settings pool auction rebalance fence reboot",
-  Monitoring: "health alerts events history audit thresholds otlp",
-  "People and access": "context login logout operator oidc tenant",
-  "Bare metal": "machine enrollment class profile disk-policy network image chassis lab inventory",
-};
 
 /** Help for a command, a group or, with an empty path, for `aether` itself. */
 export function renderHelp(path: readonly string[], commands: readonly CommandSpec[], groups: readonly Group[]): string {
@@ -41,7 +31,7 @@ function entriesBelow(path: readonly string[], commands: readonly CommandSpec[],
 
 /** `below`: commands under it, where it is a group as well. */
 function commandHelp(command: CommandSpec, below: Entries): string {
-  const words = ["aether", ...command.path, ...command.args.map(usageOfArgument), ...command.flags.map(usageOfFlag)];
+  const words = ["aether", ...command.path, ...command.args.map(formatArgument), ...listedFlags(command).map(usageOfFlag)];
   const outputs = globalFlags.map((flag) => (flag.name === "output" ? { ...flag, about: command.outputs.join(" or ") } : flag));
   return [
     `${command.summary}.\n`,
@@ -57,7 +47,7 @@ function commandHelp(command: CommandSpec, below: Entries): string {
     ),
     section(
       "Flags",
-      command.flags.map((flag) => [titleOfFlag(flag), flag.about] as const),
+      listedFlags(command).map((flag) => [titleOfFlag(flag), flag.about] as const),
     ),
     section("Commands", below),
     section(
@@ -79,7 +69,7 @@ function groupHelp(path: readonly string[], commands: readonly CommandSpec[], gr
   return [
     `${group === undefined ? opening : `${group.summary}.`}\n`,
     section("Examples", examples),
-    ...(path.length === 0 ? byTopic(entries) : [section("Commands", entries)]),
+    ...(path.length === 0 ? byDomain(entries) : [section("Commands", entries)]),
     section(
       "For every command",
       globalFlags.map((flag) => [titleOfFlag(flag), flag.about] as const),
@@ -90,15 +80,11 @@ function groupHelp(path: readonly string[], commands: readonly CommandSpec[], gr
     .join("\n");
 }
 
-function byTopic(entries: Entries): readonly string[] {
+function byDomain(entries: Entries): readonly string[] {
   const room = Math.max(...entries.map(([word]) => word.length));
   const rowsOf = (words: readonly string[]): Entries =>
     words.flatMap((word) => entries.filter(([own]) => own === word)).map(([word, summary]) => [word.padEnd(room), summary]);
-  const placed = Object.values(topics).join(" ").split(" ");
-  return [
-    ...Object.entries(topics).map(([title, words]) => section(title, rowsOf(words.split(" ")))),
-    section("Other", rowsOf(entries.map(([word]) => word).filter((word) => !placed.includes(word)))),
-  ];
+  return Object.entries(domains).map(([title, words]) => section(title, rowsOf(words)));
 }
 
 function section(title: string, rows: readonly (readonly [string, string])[]): string {
@@ -106,9 +92,6 @@ function section(title: string, rows: readonly (readonly [string, string])[]): s
   const room = Math.max(...rows.map(([left]) => left.length));
   return `${title}\n${rows.map(([left, right]) => `${`  ${left.padEnd(room)}   ${right}`.trimEnd()}\n`).join("")}`;
 }
-
-const usageOfArgument = (argument: { readonly name: string; readonly optional?: boolean }): string =>
-  argument.optional === true ? `[${argument.name.toUpperCase()}]` : argument.name.toUpperCase();
 
 function usageOfFlag(flag: Flag): string {
   const text = flag.kind === "switch" ? `--${flag.name}` : `--${flag.name} ${flag.placeholder ?? "VALUE"}`;

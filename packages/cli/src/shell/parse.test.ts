@@ -82,17 +82,17 @@ describe("a command line", () => {
     ["clutser status", 'aether has no command "clutser"', "did you mean: aether cluster"],
     ["cluster statsu", 'aether cluster has no command "statsu"', "did you mean: aether cluster status"],
     ["stop web", 'aether has no command "stop"', "aether workload stop"],
-    ["logs web --tail=3", "aether logs has no flag --tail", "did you mean: --lines"],
+    ["logs web --tail=3", "aether logs has no flag --tail", "did you mean: --limit"],
     ["frobnicate", 'aether has no command "frobnicate"', "see: aether --help"],
     ["cluster", "aether cluster needs a command", "see: aether cluster --help"],
     ["events --folow", "aether events has no flag --folow", "did you mean: --follow"],
-    ["cluster apply", "aether cluster apply needs --config FILE", "see: aether cluster apply --help"],
-    ["cluster scale --nodes five", '--nodes "five": a whole number is expected', "--nodes 3"],
-    ["cluster scale --nodes", "--nodes needs a value", "how many members"],
-    ["cluster scale --nodes 3 --nodes 5", "--nodes is given twice", "see:"],
+    ["cluster apply", "aether cluster apply needs FILE", "see: aether cluster apply --help"],
+    ["cluster scale --members five", '--members "five": a whole number is expected', "--members 3"],
+    ["cluster scale --members", "--members needs a value", "how many members"],
+    ["cluster scale --members 3 --members 5", "--members is given twice", "see:"],
     ["cluster start --timeout soon", '--timeout "soon": a duration', "--timeout 30s"],
     ["cluster status -o xml", '"xml": one of table, wide, json is expected', "for example --output json"],
-    ["settings get a -o wide", "aether settings get has no output wide", "it has: table, json"],
+    ["settings get a -o wide", "aether setting show has no output wide", "it has: table, json"],
     ["node drain", "aether node drain needs NODE", "see: aether node drain --help"],
     ["node drain n1 n2", 'aether node drain takes NODE: what is "n2" for?', "see:"],
     ["node drain n1 --detach=yes", "--detach takes no value", "see:"],
@@ -126,7 +126,7 @@ describe("a command line", () => {
     ["describe secret db", "no command shows a value"],
     ["workload ls", "aether workload list"],
     ["volume rm data", "aether volume remove"],
-    ["artifact rm a", "aether artifact delete"],
+    ["artifact rm a", "aether artifact remove"],
     ["node ls", "aether node list"],
     ["nodes ls", "aether node list"],
     ["node status", "aether node show"],
@@ -135,7 +135,7 @@ describe("a command line", () => {
     ["rollout undo api", "aether rollback"],
     ["cordon n1", "aether node drain"],
     ["ui", "aether dashboard"],
-    ["scale api --replicas 3", "--instances"],
+    ["app scale api --replicas 3", "--instances"],
     ["scale api --replicas=3", "--instances"],
     ["deploy -f blueprint.toml", "without a flag"],
   ])("leads from another tool's `%s` to the right command", (line, hint) => {
@@ -145,7 +145,7 @@ describe("a command line", () => {
   it("lists first what runs something, and every command under one heading", () => {
     const help = renderHelp([], commands, groups);
     const listed = [...help.matchAll(/^ {2}([a-z-]+) {2,}[A-Z]/gm)].map(([, word]) => word);
-    expect(listed.slice(0, 4)).toEqual(["run", "deploy", "logs", "dashboard"]);
+    expect(listed.slice(0, 4)).toEqual(["init", "deploy", "run", "apply"]);
     expect(listed.map(String).toSorted()).toEqual(nextWords([], commands, groups).toSorted());
   });
 

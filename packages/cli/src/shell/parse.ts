@@ -1,5 +1,13 @@
 /** From words to an invocation. Flags may stand anywhere after the command's own words; `--` ends them. */
-import { globalFlags, type CommandSpec, type Flag, type Group, type Invocation, type OutputFormat } from "./command.ts";
+import {
+  globalFlags,
+  listedFlags,
+  type CommandSpec,
+  type Flag,
+  type Group,
+  type Invocation,
+  type OutputFormat,
+} from "./command.ts";
 import { usage } from "./failure.ts";
 import { habitHint } from "./habits.ts";
 import { flagMs } from "./span.ts";
@@ -8,39 +16,69 @@ import { homePath } from "./text-file.ts";
 
 export type Parsed =
   | { readonly kind: "run"; readonly call: Invocation }
-  /** Help was asked for; the path may be a command, a group or empty. */
-  | { readonly kind: "help"; readonly path: readonly string[] };
+  /** Help was asked for; the path may be a command, a group or empty. `oldPath`: the old spelling that was typed. */
+  | { readonly kind: "help"; readonly path: readonly string[]; readonly oldPath?: readonly string[] };
 
 type Value = string | number | true | readonly string[];
 
 /** Throws a usage Failure that names what is wrong, what would be right and where to read on. */
 export function parseCommandLine(words: readonly string[], commands: readonly CommandSpec[], groups: readonly Group[]): Parsed {
-  const { path, rest, unknown, next, helpAsked } = findPath(meant(words), commands, groups);
-  const command = commands.find((candidate) => samePath(candidate.path, path));
-  if (command === undefined) {
-    if (unknown === undefined && (helpAsked || (rest.length === 0 && path.length === 0))) return { kind: "help", path };
-    throw missingCommand(path, [unknown, next], commands, groups);
-  }
+  const { path: typed, rest, unknown, next, helpAsked } = findPath(meant(words), commands, groups);
+  const command = findSpelled(typed, commands);
+  const group = findSpelled(typed, groups);
+  const path = group?.path ?? typed;
+  // An old spelling may be a command where today's is a group: `aether fence --help` asks about the group.
+  const isGroupMeant = command === undefined || (group !== undefined && !samePath(command.path, typed));
+  const asksNothingElse = unknown === undefined && (helpAsked || (rest.length === 0 && path.length === 0));
+  if (isGroupMeant && asksNothingElse) return helpFor(path, typed);
+  if (command === undefined) throw missingCommand(path, [unknown, next], commands, groups);
   try {
-    return parseCall(command, rest);
+    return parseCall(command, typed, rest);
   } catch (error) {
     // A command that is a group as well takes a mistyped verb for its argument.
-    if (!groups.some((group) => samePath(group.path, path))) throw error;
+    if (group === undefined) throw error;
     const isVerb =
       unknown === undefined ||
-      (!unknown.startsWith("-") && habitHint(path, unknown, next, (group) => nextWords(group, commands, groups)) !== undefined) ||
+      (!unknown.startsWith("-") && habitHint(path, unknown, next, (below) => nextWords(below, commands, groups)) !== undefined) ||
       suggest(unknown, nextWords(path, commands, groups)) !== undefined;
     throw isVerb ? missingCommand(path, [unknown, next], commands, groups) : error;
   }
 }
 
-function parseCall(command: CommandSpec, words: readonly string[]): Parsed {
-  const { values, loose } = readFlags(words, command);
-  if (values.get("help") === true) return { kind: "help", path: command.path };
+const helpFor = (path: readonly string[], typed: readonly string[]): Parsed =>
+  samePath(path, typed) ? { kind: "help", path } : { kind: "help", path, oldPath: typed };
+
+function parseCall(command: CommandSpec, typed: readonly string[], words: readonly string[]): Parsed {
+  const { values, loose, hasOldFlag } = readFlags(words, command);
+  if (values.get("help") === true) return helpFor(command.path, typed);
+  // `fence start --because TEXT` was released as the fence of a node named "start", and stays that: the verb is younger than the flag.
+  const hasSubject = loose.length > 0 || command.flags.some((flag) => flag.replacesArgument === true && values.has(flag.name));
+  if (hasOldFlag && !hasSubject && command.aliases?.some((alias) => samePath(alias, typed.slice(0, -1))) === true)
+    loose.push(...typed.slice(-1));
+  const args = readArgs(command, loose, values);
   const last = command.args.at(-1);
-  if (last?.many === true) values.set(last.name, loose.slice(command.args.length - 1));
-  return { kind: "run", call: makeInvocation(command, values, readArgs(command, loose)) };
+  if (last?.many === true && last.flag === undefined) values.set(last.name, loose.slice(command.args.length - 1));
+  copyArgumentsToFlags(command, loose, values);
+  return { kind: "run", call: makeInvocation(command, values, args) };
 }
+
+function copyArgumentsToFlags(command: CommandSpec, loose: readonly string[], values: Map<string, Value>): void {
+  for (const [at, { flag, many, name, completion }] of command.args.entries()) {
+    const given = loose.slice(at).map((word) => (completion === "file" ? homePath(word) : word));
+    if (flag === undefined || given[0] === undefined) continue;
+    if (many === true) values.set(flag, [...((values.get(flag) ?? []) as readonly string[]), ...given]);
+    else if (!values.has(flag)) values.set(flag, given[0]);
+    else throw usage(`${name.toUpperCase()} is given twice, once with --${flag}`, `see: aether ${command.path.join(" ")} --help`);
+  }
+}
+
+const spellings = ({ path, aliases = [] }: CommandSpec | Group): readonly (readonly string[])[] => [path, ...aliases];
+
+/** The command or group that has this path, or had it in a release. */
+export const findSpelled = <Named extends CommandSpec | Group>(
+  path: readonly string[],
+  all: readonly Named[],
+): Named | undefined => all.find((named) => spellings(named).some((spelling) => samePath(spelling, path)));
 
 /** What other tools have taught people to write: `--version`, and `help` before a command. */
 function meant(words: readonly string[]): readonly string[] {
@@ -57,7 +95,9 @@ const samePath = (a: readonly string[], b: readonly string[]): boolean =>
  * and between them.
  */
 function findPath(words: readonly string[], commands: readonly CommandSpec[], groups: readonly Group[]) {
-  const path: string[] = [];
+  const all = [...commands, ...groups].flatMap(spellings);
+  const isKnown = (start: readonly string[]) => all.some((full) => start.every((part, place) => full[place] === part));
+  let path: readonly string[] = [];
   const rest: string[] = [];
   let at = 0;
   for (; at < words.length; at++) {
@@ -65,15 +105,17 @@ function findPath(words: readonly string[], commands: readonly CommandSpec[], gr
     if (word.startsWith("-") && word !== "--") {
       const flag = findFlag(word, globalFlags);
       // A flag of the command's own: what follows may be its value, and no more words of the path.
-      if (flag === undefined && commands.some((command) => samePath(command.path, path))) break;
+      if (flag === undefined && findSpelled(path, commands) !== undefined) break;
       rest.push(word);
       if (flag !== undefined && flag.kind !== "switch" && attached(word) === undefined) rest.push(...words.slice(++at, at + 1));
       continue;
     }
-    const longer = [...path, word];
-    const known = [...commands, ...groups].some(({ path: full }) => longer.every((part, place) => full[place] === part));
-    if (!known) break;
-    path.push(word);
+    // Today's verbs follow a group's old name too, but not where a release took the word for a name: `apps scale` shows an application.
+    const takesName = (findSpelled(path, commands)?.args.length ?? 0) > 0;
+    const renamed = takesName ? undefined : findSpelled(path, groups)?.path;
+    const longer = [path, renamed ?? path].map((start) => [...start, word]).find(isKnown);
+    if (longer === undefined) break;
+    path = longer;
   }
   rest.push(...words.slice(at));
   /** The word that names nothing below the path; where the path is a command, its first argument or flag. */
@@ -121,9 +163,14 @@ export function nextWords(
 
 function findFlag(word: string, flags: readonly Flag[]): Flag | undefined {
   const name = word.split("=", 1)[0] ?? "";
-  const exact = flags.find((flag) => name === `--${flag.name}` || (flag.short !== undefined && name === `-${flag.short}`));
+  const exact = flags.find(
+    (flag) => name === `--${flag.name}` || isOldName(word, flag) || (flag.short !== undefined && name === `-${flag.short}`),
+  );
   return exact ?? flags.find((flag) => flag.kind !== "switch" && flag.short !== undefined && word.startsWith(`-${flag.short}`));
 }
+
+const isOldName = (word: string, { aliases = [] }: Flag): boolean =>
+  aliases.some((alias) => word.split("=", 1)[0] === `--${alias}`);
 
 /** What stands in the same word as its flag: `--output=json`, `-o=json`, `-ojson`. */
 function attached(word: string): string | undefined {
@@ -136,6 +183,7 @@ function readFlags(words: readonly string[], command: CommandSpec) {
   const flags = [...command.flags, ...globalFlags];
   const values = new Map<string, Value>();
   const loose: string[] = [];
+  let hasOldFlag = false;
   const line = ["aether", ...command.path].join(" ");
   for (let at = 0; at < words.length; at++) {
     const word = words[at] ?? "";
@@ -150,7 +198,8 @@ function readFlags(words: readonly string[], command: CommandSpec) {
     const flag = findFlag(word, flags);
     if (flag === undefined && command.args.at(-1)?.name === "command" && loose.length >= command.args.length)
       throw usage(`${line} has no flag ${word.split("=", 1)[0]}`, "if it is the command's, write -- before the command");
-    if (flag === undefined) throw unknownFlag(word, flags, line);
+    if (flag === undefined) throw unknownFlag(word, [...listedFlags(command), ...globalFlags], line);
+    hasOldFlag ||= isOldName(word, flag);
     if (values.has(flag.name) && flag.many !== true) throw usage(`--${flag.name} is given twice`, `see: ${line} --help`);
     if (flag.kind === "switch") {
       if (word.includes("=")) throw usage(`--${flag.name} takes no value`, `see: ${line} --help`);
@@ -167,7 +216,7 @@ function readFlags(words: readonly string[], command: CommandSpec) {
   if (missing !== undefined && values.get("help") !== true) {
     throw usage(`${line} needs --${missing.name} ${missing.placeholder ?? "VALUE"} (${missing.about})`, `see: ${line} --help`);
   }
-  return { values, loose };
+  return { values, loose, hasOldFlag };
 }
 
 function unknownFlag(word: string, flags: readonly Flag[], line: string) {
@@ -213,13 +262,13 @@ export function parseDuration(text: string): number | null {
   return ms <= 86_400_000 ? ms : null;
 }
 
-function readArgs(command: CommandSpec, loose: readonly string[]): Record<string, string> {
+function readArgs(command: CommandSpec, loose: readonly string[], values: ReadonlyMap<string, Value>): Record<string, string> {
   const line = ["aether", ...command.path].join(" ");
   const args: Record<string, string> = {};
   for (const [at, argument] of command.args.entries()) {
     const given = loose[at];
     if (given !== undefined) args[argument.name] = argument.completion === "file" ? homePath(given) : given;
-    else if (argument.optional !== true) {
+    else if (argument.optional !== true && !values.has(argument.flag ?? "")) {
       throw usage(`${line} needs ${argument.name.toUpperCase()} (${argument.about})`, `see: ${line} --help`);
     }
   }
@@ -241,8 +290,9 @@ function makeInvocation(command: CommandSpec, values: ReadonlyMap<string, Value>
   }
   const declared = [...command.flags, ...globalFlags, ...command.args.filter(({ many }) => many === true)];
   const value = (name: string): Value | undefined => {
-    if (!declared.some((flag) => flag.name === name)) throw new Error(`${command.path.join(" ")} declares no flag ${name}`);
-    return values.get(name);
+    const flag = declared.find((each) => each.name === name) ?? command.flags.find(({ aliases }) => aliases?.includes(name));
+    if (flag === undefined) throw new Error(`${command.path.join(" ")} declares no flag ${name}`);
+    return values.get(flag.name);
   };
   return {
     command,

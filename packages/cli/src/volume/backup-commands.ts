@@ -5,7 +5,11 @@ import { allOutputs, detach, tableAndJson, timeout, yes } from "../shell/flags.t
 export const volumeArgument = { name: "volume", about: "an id of `aether volume list`", completion: "volume" } as const;
 const following = [detach, timeout("how long to follow the job (default 24h); it goes on afterwards")];
 const text = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "text", placeholder, about });
-const from: Flag = { ...text("from", "VOLUME", "the backups of this volume instead"), completion: "volume" };
+const from: Flag = {
+  ...text("from-volume", "VOLUME", "the backups of this volume instead"),
+  aliases: ["from"],
+  completion: "volume",
+};
 
 export const volumeBackupCommands: readonly CommandSpec[] = [
   {
@@ -19,7 +23,7 @@ export const volumeBackupCommands: readonly CommandSpec[] = [
     load: () => import("./snapshot.ts"),
   },
   {
-    path: ["volume", "backup"],
+    path: ["volume", "backup", "create"],
     summary: "Back a volume up to its repository now",
     about: "[backup] in the workload's file names the repository. A job that verifies it and removes old backups follows.",
     examples: [{ line: "aether volume backup db.0.data", about: "" }],
@@ -29,7 +33,7 @@ export const volumeBackupCommands: readonly CommandSpec[] = [
     load: () => import("./backup.ts"),
   },
   {
-    path: ["volume", "backups"],
+    path: ["volume", "backup", "list"],
     summary: "Show a volume's backups and snapshots",
     examples: [
       { line: "aether volume backups db.0.data", about: "" },
@@ -78,7 +82,7 @@ export const volumeBackupCommands: readonly CommandSpec[] = [
     load: () => import("./restore.ts"),
   },
   {
-    path: ["volume", "jobs"],
+    path: ["volume", "job", "list"],
     summary: "Show the snapshots, backups and restores under way, and the last ones",
     examples: [{ line: "aether volume jobs db", about: "those of one workload" }],
     args: [{ name: "volume", about: "only those of this volume or workload", optional: true, completion: "volume" }],
@@ -87,7 +91,7 @@ export const volumeBackupCommands: readonly CommandSpec[] = [
     load: () => import("./jobs.ts"),
   },
   {
-    path: ["volume", "cancel"],
+    path: ["volume", "job", "cancel"],
     summary: "Cancel a job on a volume",
     about: "A restore can be cancelled until its data is being swapped in.",
     examples: [{ line: "aether volume cancel db.0.data.5f3a9c1e", about: "" }],

@@ -18,7 +18,7 @@ const columns: readonly Column<Backup & { readonly kind: string }>[] = [
 export const run = withBackups(async (session) => {
   const { api, call, shell } = session;
   const id = checkedVolume(call.arg("volume"));
-  const from = checkedVolume(call.text("from") ?? id);
+  const from = checkedVolume(call.text("from-volume") ?? id);
   const listed = from !== id || call.switched("refresh") ? await listBackups(session, id, from) : undefined;
   const catalog = await readCatalog(api, id);
   const { backups = [], snapshots } = from === id ? catalog : { backups: listed?.backups, snapshots: [] };
@@ -35,6 +35,7 @@ export const run = withBackups(async (session) => {
     { volume: from, backups, snapshots, others },
     rows.length > 0 ? table : `no backup or snapshot of ${from} is known${advice}`,
   );
-  if (others.length > 0) shell.err(`note: the repository also has backups of ${others.join(", ")}; name one with --from\n`);
+  if (others.length > 0)
+    shell.err(`note: the repository also has backups of ${others.join(", ")}; name one with --from-volume\n`);
   shell.err(warningsOf(catalog));
 });

@@ -40,7 +40,7 @@ async function chooseSnapshot({ api }: Session, id: string, name: string): Promi
 async function chooseBackup(session: Session, id: string): Promise<Choice> {
   const { api, call } = session;
   const [from, named, at, node] = [
-    checkedVolume(call.text("from") ?? id),
+    checkedVolume(call.text("from-volume") ?? id),
     call.text("backup")?.toLowerCase(),
     call.text("at"),
     call.text("node"),

@@ -41,7 +41,7 @@ export const workloadCommands: readonly CommandSpec[] = [
     load: () => import("./run.ts"),
   },
   {
-    path: ["top"],
+    path: ["workload", "top"],
     summary: "Show the CPU, memory, disk and restarts of each instance",
     about: "CPU is in cores. For the nodes' own load: aether node top.",
     examples: [
@@ -99,11 +99,13 @@ export const workloadCommands: readonly CommandSpec[] = [
   { ...verb("recover", "Bring a removed workload back, stopped"), flags: [] },
   {
     ...verb("history", "Show a workload's changes, auctions, crashes and shells"),
-    flags: [{ name: "last", kind: "integer", placeholder: "N", about: "how many of the newest entries (100)" }],
+    flags: [
+      { name: "limit", aliases: ["last"], kind: "integer", placeholder: "N", about: "how many of the newest entries (100)" },
+    ],
     load: () => import("./history.ts"),
   },
   {
-    path: ["auction", "show"],
+    path: ["workload", "auction", "show"],
     summary: "Draw the bids of an auction, and say why the winner won",
     examples: [
       { line: "aether auction show web", about: "the workload's newest auction" },

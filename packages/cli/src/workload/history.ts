@@ -14,14 +14,14 @@ const ownNouns = ["workload", "auction", "access"];
 /** `aether workload history NAME`. With `-o json`, one entry a line. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const [name, count] = [call.arg("workload"), call.integer("last") ?? 100];
-    if (count < 1) throw usage("--last must be at least 1", "for example --last 20");
+    const [name, count] = [call.arg("workload"), call.integer("limit") ?? 100];
+    if (count < 1) throw usage("--limit must be at least 1", "for example --limit 20");
     const entries = await readHistory(api, name, count);
     if (entries.length === 0) {
       await readWorkload(api, name);
       throw new Failure(exit.notFound, `the log no longer holds entries about ${name}`, "[history] keep says how many it holds");
     }
-    if (entries.length === count) shell.err(`note: these are the newest ${count} entries; --last N shows more\n`);
+    if (entries.length === count) shell.err(`note: these are the newest ${count} entries; --limit N shows more\n`);
     shell.out(
       call.output === "json"
         ? entries.map((entry) => `${JSON.stringify(entry)}\n`).join("")
