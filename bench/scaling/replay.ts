@@ -1,11 +1,11 @@
-/** The held-out part of the public traces, replayed second by second through the code that the leader runs. */
+/** Traces of load, replayed second by second through the code that the leader runs. */
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Autoscaler } from "@aether/core/scaling/autoscaler";
 import { loadForecaster } from "@aether/core/scaling/forecast";
 import { History, historyMinutes } from "@aether/core/scaling/history";
 import { policyDefaults } from "@aether/core/scaling/policy";
+import { hourlyBursts } from "@aether/core/scaling/testing/synthetic-load";
 import { shippedModel } from "@aether/node/scaling/shipped-model";
 import { sum } from "../statistics.ts";
 import type { Replayed, TraceReplay } from "./tables.ts";
@@ -13,23 +13,25 @@ import type { Replayed, TraceReplay } from "./tables.ts";
 /** The mean load fills so many instances, and a new one is ready after so many seconds. */
 const [meanInstances, startSeconds] = [8, 30];
 
-/** Requests in each minute. Twitter's is there when AETHER_TRACES names a checkout of the traces (fixtures/forecaster/README.md). */
-export function heldOutTraces(checkout = process.env["AETHER_TRACES"]): ReadonlyMap<string, readonly number[]> {
-  const numbers = (text: string): number[] => text.trim().split(/\s+/).map(Number);
-  const nasa = numbers(readFileSync(join(import.meta.dirname, "../../fixtures/forecaster/nasa-held-out.txt"), "utf8"));
-  if (checkout === undefined) return new Map([["NASA", nasa]]);
-  const archive = join(checkout, "dataset/twitter_trace/workload.tbz2");
-  const seconds = numbers(execFileSync("tar", ["-xjOf", archive], { encoding: "utf8", maxBuffer: 2 ** 26 }));
-  const twitter = Array.from({ length: Math.floor(seconds.length / 60) }, (_, at) => sum(seconds.slice(60 * at, 60 * at + 60)));
-  return new Map([
-    ["NASA", nasa],
-    ["Twitter", twitter.slice(Math.floor(0.6 * twitter.length))],
-  ]);
+/** Requests in each minute. The real traces are there when AETHER_TRACES names a checkout of them (fixtures/forecaster/README.md). */
+function traces(checkout = process.env["AETHER_TRACES"]): ReadonlyMap<string, readonly number[]> {
+  const all = new Map([["synthetic", Array.from({ length: historyMinutes + 3 * 1_440 }, (_, minute) => hourlyBursts(minute))]]);
+  if (checkout !== undefined) all.set("NASA", readTrace(checkout, "nasa")).set("Twitter", readTrace(checkout, "twitter_trace"));
+  return all;
+}
+
+/** The last 40 %, as in all earlier measurements. */
+function readTrace(checkout: string, name: string): number[] {
+  const archive = join(checkout, "dataset", name, "workload.tbz2");
+  const text = execFileSync("tar", ["-xjOf", archive], { encoding: "utf8", maxBuffer: 2 ** 26 });
+  const seconds = text.trim().split(/\s+/).map(Number);
+  const minutes = Array.from({ length: Math.floor(seconds.length / 60) }, (_, at) => sum(seconds.slice(60 * at, 60 * at + 60)));
+  return minutes.slice(Math.floor(0.6 * minutes.length));
 }
 
 /** The first 26 hours only fill the history. */
 export function replayTraces(quick: boolean): readonly TraceReplay[] {
-  return [...heldOutTraces()].map(([trace, all]) => {
+  return [...traces()].map(([trace, all]) => {
     const requests = quick ? all.slice(0, historyMinutes + 1_440) : all;
     const mean = sum(requests) / requests.length;
     const loads = requests.map((count) => (count * meanInstances) / mean);

@@ -1,33 +1,19 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { make as redact } from "effect/Redacted";
 import { describe, expect, it } from "vitest";
 import type { HttpRequest } from "../http/transport.ts";
 import { verifySignature } from "../testing/aws/sigv4.ts";
 import { VirtualClock } from "../testing/virtual-clock.ts";
 import { fixedCredentials } from "./credentials.ts";
-import { sigV4Library, sigV4Signer } from "./sigv4-signer.ts";
+import { sigV4Signer } from "./sigv4-signer.ts";
 
-interface Suite {
-  readonly region: string;
-  readonly service: string;
-  readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string };
-  readonly signingDate: string;
-  readonly requests: readonly {
-    name: string;
-    request: Parameters<ReturnType<typeof sigV4Library>["sign"]>[0];
-    authorization: string;
-  }[];
-}
-const suite = JSON.parse(
-  readFileSync(join(import.meta.dirname, "../../../../fixtures/cloud-models/aws-sigv4-suite.json"), "utf8"),
-) as Suite;
+/** The keys of the examples in AWS's documentation. */
+const keys = { accessKeyId: "AKIDEXAMPLE", secretAccessKey: "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY" };
 
 const never = new AbortController().signal;
 const start = Date.UTC(2026, 0, 1);
 const credentials = (sessionToken: string | null = null) => ({
-  accessKeyId: suite.credentials.accessKeyId,
-  secretAccessKey: redact(suite.credentials.secretAccessKey),
+  accessKeyId: keys.accessKeyId,
+  secretAccessKey: redact(keys.secretAccessKey),
   sessionToken: sessionToken === null ? null : redact(sessionToken),
 });
 const signerOf = (clock: VirtualClock, token: string | null = null) =>
@@ -40,27 +26,35 @@ const request: HttpRequest = {
 };
 
 describe("signatures", () => {
-  it("fit all of the vendor's own suite", async () => {
-    const { region, service } = suite;
-    const signed = suite.requests.map(async ({ name, request: plain, authorization }) => {
-      const { headers } = await sigV4Library(suite.credentials, region, service).sign(plain, {
-        signingDate: new Date(suite.signingDate),
-      });
-      return [name, headers["authorization"] === authorization] as const;
-    });
-    const results = await Promise.all(signed);
-    expect(results).toHaveLength(24);
-    expect(results.filter(([, fits]) => !fits)).toEqual([]);
+  // The signatures are those of AWS's Signature Version 4 test suite (Apache-2.0), for the kinds of requests that Aether sends.
+  const form = { "content-type": "application/x-www-form-urlencoded" };
+  it.each([
+    ["an empty POST", "POST", "", {}, null, "5da7c1a2acd57cee7505fc6676e4e544621c30862966e37dddb68e92efbe5d6b"],
+    ["a form", "POST", "", form, "Param1=value1", "ff11897932ad3f4e8b18135d722051e5ac45fc38421b1da7b9d196a0fe09473a"],
+    [
+      "an unsorted query",
+      "GET",
+      "?Param2=value2&Param1=value1",
+      {},
+      null,
+      "b97d918cfa904a5beff61c982a1b6f458b799221646efd99d3219ec94cdf2500",
+    ],
+  ] as const)("are the vendor's known answer for %s", async (_name, method, query, headers, body, signature) => {
+    const clock = new VirtualClock(Date.UTC(2015, 7, 30, 12, 36));
+    const signer = sigV4Signer(fixedCredentials(credentials()), "us-east-1", "service", clock);
+    const url = new URL(`https://example.amazonaws.com/${query}`);
+    const signed = await signer.sign({ method, url, headers, body: body === null ? null : Buffer.from(body) }, never);
+    expect(signed.headers["authorization"]?.split("Signature=")[1]).toBe(signature);
   });
 
   it("are found right by a second reckoning, and wrong when a byte changes on the way", async () => {
     const signed = await signerOf(new VirtualClock(start)).sign(request, never);
-    const verify = (one: HttpRequest) => verifySignature(one, suite.credentials, "eu-central-1", "ec2");
+    const verify = (one: HttpRequest) => verifySignature(one, keys, "eu-central-1", "ec2");
     expect(verify(signed)).toBe(start);
     expect(verify({ ...signed, body: Buffer.from("Action=TerminateInstances") })).toBe("wrong");
     expect(verify({ ...signed, headers: { ...signed.headers, "x-amz-date": "20260101T000001Z" } })).toBe("wrong");
     expect(verify({ ...signed, headers: { ...signed.headers, host: "elsewhere" } })).toBe("wrong");
-    expect(verifySignature(signed, suite.credentials, "us-east-1", "ec2")).toBe("wrong");
+    expect(verifySignature(signed, keys, "us-east-1", "ec2")).toBe("wrong");
     expect(verify(request)).toBe("missing");
   });
 

@@ -5,9 +5,11 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import type { Side } from "@aether/core/application/sides";
 import { releaseOf } from "@aether/core/release/testing/releases";
 import { latencyBucket, noTraffic } from "@aether/core/routing/counters";
-import { loadForecaster } from "@aether/core/scaling/forecast";
+import { Forecast, loadForecaster } from "@aether/core/scaling/forecast";
+import { History, historyMinutes } from "@aether/core/scaling/history";
 import { policyDefaults } from "@aether/core/scaling/policy";
 import { repeatingModel } from "@aether/core/scaling/testing/onnx-file";
+import { hourlyBursts } from "@aether/core/scaling/testing/synthetic-load";
 import { HistoryStore } from "./history-store.ts";
 import { LoadMeter, type Readings } from "./load-meter.ts";
 import { Models } from "./models.ts";
@@ -17,6 +19,17 @@ it("the shipped model gives what NumPy computed from its weights", () => {
   const file = new URL("../../../../fixtures/forecaster/expected.json", import.meta.url);
   const { input, output } = JSON.parse(readFileSync(file, "utf8")) as Record<"input" | "output", number[]>;
   expect([...loadForecaster(shippedModel()).run(input)]).toEqual(output.map((value): unknown => expect.closeTo(value, 4)));
+});
+
+it.each([
+  ["acting", "hourly bursts", hourlyBursts],
+  ["behind", "an even load", () => 2],
+])("the shipped model is %s after a day of %s", (state, _, needAt) => {
+  const history = new History();
+  history.merge({ from: 1, needs: Array.from({ length: historyMinutes }, (_need, minute) => needAt(minute)) });
+  const forecast = new Forecast(loadForecaster(shippedModel()), history);
+  while (forecast.work(historyMinutes) > 0);
+  expect(forecast.outlook(historyMinutes).state).toBe(state);
 });
 
 it("a model that cannot be read is tried again after a minute; a bad one never", async () => {

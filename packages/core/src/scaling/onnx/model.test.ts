@@ -1,42 +1,71 @@
-import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { loadForecaster } from "../forecast.ts";
 import { onnxFile, type Graph } from "../testing/onnx-file.ts";
-import { loadModel } from "./model.ts";
+import { loadModel, operatorNames } from "./model.ts";
 import { BadModel } from "./protobuf.ts";
 
-interface Case {
-  readonly name: string;
-  readonly model: string;
-  readonly input: string;
-  readonly shape: readonly number[];
-  readonly output: string;
-}
+/** One operator on `x`, of the shape [2, 3]. Its other inputs are weights. */
+const graphOf = (operator: string, others: readonly Weight[] = [], attributes = {}): Graph => ({
+  input: [2, 3],
+  nodes: [[operator, "y", "x", ...others.map((_, at) => `w${at}`)]],
+  weights: Object.fromEntries(others.map((weight, at) => [`w${at}`, weight])),
+  attributes,
+});
+type Weight = NonNullable<Graph["weights"]>[string];
+const vector = (...values: number[]): Weight => ({ shape: [values.length], values });
+const indices = (...values: number[]): Weight => ({ ...vector(...values), isIndex: true });
+const matrix = (rows: number, ...values: number[]): Weight => ({ shape: [rows, values.length / rows], values });
 
-const cases = JSON.parse(
-  readFileSync(new URL("../../../../../fixtures/forecaster/operator-cases.json", import.meta.url), "utf8"),
-) as Case[];
-const bytesOf = (base64: string): Uint8Array => Uint8Array.from(Buffer.from(base64, "base64"));
-const floatsOf = (base64: string): Float32Array => new Float32Array(bytesOf(base64).buffer);
-const stacks = ["test_matmul_3d", "test_matmul_4d"];
+const x = [1, -2, 0, 4, 0.5, -1];
+/** Worked out from https://onnx.ai/onnx/operators/: the graph, the output's shape and values, and the input if it is not `x`. */
+const cases: readonly (readonly [string, Graph, number[], number[], number[]?])[] = [
+  ["Abs", graphOf("Abs"), [2, 3], [1, 2, 0, 4, 0.5, 1]],
+  ["Neg", graphOf("Neg"), [2, 3], [-1, 2, 0, -4, -0.5, 1]],
+  ["Relu", graphOf("Relu"), [2, 3], [1, 0, 0, 4, 0.5, 0]],
+  ["LeakyRelu", graphOf("LeakyRelu"), [2, 3], [1, -0.02, 0, 4, 0.5, -0.01]],
+  ["LeakyRelu with alpha", graphOf("LeakyRelu", [], { alpha: 0.5 }), [2, 3], [1, -1, 0, 4, 0.5, -0.5]],
+  ["Sigmoid", graphOf("Sigmoid"), [2, 3], [0.7311, 0.1192, 0.5, 0.982, 0.6225, 0.2689]],
+  ["Tanh", graphOf("Tanh"), [2, 3], [0.7616, -0.964, 0, 0.9993, 0.4621, -0.7616]],
+  ["Softplus", graphOf("Softplus"), [2, 3], [1.3133, 0.1269, Math.LN2, 4.0181, 0.9741, 0.3133]],
+  ["Exp", graphOf("Exp"), [2, 3], [Math.E, 0.1353, 1, 54.5982, 1.6487, 0.3679]],
+  ["Log", graphOf("Log"), [2, 3], [0, Math.LN2, 1.3863, 2.1972, -Math.LN2, Math.LN10], [1, 2, 4, 9, 0.5, 10]],
+  ["Sqrt", graphOf("Sqrt"), [2, 3], [0, 1, 2, 3, 0.5, 10], [0, 1, 4, 9, 0.25, 100]],
+  ["Clip", graphOf("Clip", [vector(-1), vector(2)]), [2, 3], [1, -1, 0, 2, 0.5, -1]],
+  ["Clip without a maximum", graphOf("Clip", [vector(0.5)]), [2, 3], [1, 0.5, 0.5, 4, 0.5, 0.5]],
+  ["Add of a row", graphOf("Add", [vector(10, 20, 30)]), [2, 3], [11, 18, 30, 14, 20.5, 29]],
+  ["Sub of a column", graphOf("Sub", [matrix(2, 1, 2)]), [2, 3], [0, -3, -1, 2, -1.5, -3]],
+  ["Mul", graphOf("Mul", [matrix(2, 1, 2, 3, 4, 5, 6)]), [2, 3], [1, -4, 0, 16, 2.5, -6]],
+  ["Div by one number", graphOf("Div", [vector(2)]), [2, 3], [0.5, -1, 0, 2, 0.25, -0.5]],
+  ["Max of three", graphOf("Max", [vector(0), vector(2, -5, -5)]), [2, 3], [2, 0, 0, 4, 0.5, 0]],
+  ["Min", graphOf("Min", [vector(0)]), [2, 3], [0, -2, 0, 0, 0, -1]],
+  ["MatMul", graphOf("MatMul", [matrix(3, 1, 2, 3, 4, 5, 6)]), [2, 2], [-5, -6, 0.5, 4]],
+  ["Gemm with a bias", graphOf("Gemm", [matrix(3, 1, 2, 3, 4, 5, 6), vector(10, 20)]), [2, 2], [5, 14, 10.5, 24]],
+  ["Gemm with transA", graphOf("Gemm", [matrix(2, 1, 2)], { transA: 1 }), [3, 1], [9, -1, -2]],
+  ["Gemm with transB", graphOf("Gemm", [matrix(2, 1, 3, 5, 2, 4, 6)], { transB: 1 }), [2, 2], [-5, -6, 0.5, 4]],
+  ["Gemm with factors", graphOf("Gemm", [matrix(3, 1, 3, 5), vector(8)], { alpha: 0.5, beta: 0.25 }), [2, 1], [-0.5, 2.25]],
+  ["Identity", graphOf("Identity"), [2, 3], x],
+  ["Cast", graphOf("Cast", [], { to: 1 }), [2, 3], x],
+  ["Flatten", graphOf("Flatten", [], { axis: 0 }), [1, 6], x],
+  ["Flatten from the end", graphOf("Flatten", [], { axis: -1 }), [2, 3], x],
+  ["Reshape with a kept and a computed length", graphOf("Reshape", [indices(0, 1, -1)]), [2, 1, 3], x],
+  ["Squeeze", { ...graphOf("Squeeze", [indices(-1)]), input: [1, 6, 1] }, [1, 6], x],
+  ["Unsqueeze", graphOf("Unsqueeze", [indices(-1, 0)]), [1, 2, 3, 1], x],
+  ["Constant", { input: [2, 3], nodes: [["Constant", "y"]], attributes: { value_float: 2.5 } }, [], [2.5]],
+];
 
-it.each(cases.filter(({ name }) => !stacks.includes(name)))(
-  "gives what ONNX's own $name expects",
-  ({ model, input, shape, output }) => {
-    const loaded = loadModel(bytesOf(model));
-    const [got, expected] = [loaded.run(floatsOf(input)), floatsOf(output)];
-    expect(loaded.output).toEqual(shape);
-    expect(
-      Math.max(...expected.map((value, at) => Math.abs(value - (got[at] ?? Number.NaN)) / Math.max(1, Math.abs(value)))),
-    ).toBeLessThan(1e-5);
-  },
-);
+it.for(cases)("computes %s", ([, graph, shape, values, input = x]) => {
+  const model = loadModel(onnxFile(graph));
+  expect([model.output, [...model.run(input)]]).toEqual([shape, values.map((value): unknown => expect.closeTo(value, 3))]);
+});
 
-it.each(stacks)("refuses %s, a stack of matrices, by the operator's name", (stack) => {
-  expect(() => loadModel(bytesOf(cases.find(({ name }) => name === stack)?.model ?? ""))).toThrow(
-    /cannot multiply .* operator MatMul/,
-  );
+it("has a case for every operator", () => {
+  expect([...new Set(cases.map(([, { nodes }]) => nodes[0]?.[0] ?? ""))].toSorted()).toEqual(operatorNames);
+});
+
+it("refuses a stack of matrices by the operator's name", () => {
+  const stack = { shape: [2, 3, 1], values: x };
+  expect(() => loadModel(onnxFile(graphOf("MatMul", [stack])))).toThrow(/cannot multiply .* operator MatMul/);
 });
 
 const column = (length: number, value = 1) => ({ shape: [length, 1], values: Array.from({ length }, () => value) });
@@ -85,8 +114,8 @@ it("refuses what is no model", () => {
 
 it("runs a damaged file or refuses it, and never fails otherwise", () => {
   const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 3 });
-  const tried = fc.property(fc.constantFrom(...cases), changes, ({ model }, edits) => {
-    const bytes = bytesOf(model);
+  const tried = fc.property(fc.constantFrom(...cases), changes, ([, graph], edits) => {
+    const bytes = onnxFile(graph);
     for (const [at, byte] of edits) bytes[at % bytes.length] = byte;
     try {
       loadModel(bytes).run([]);

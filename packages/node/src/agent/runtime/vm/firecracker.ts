@@ -1,4 +1,4 @@
-/** Firecracker, over its API socket (fixtures/firecracker). It has no user network: ports and shells go through vsock. */
+/** Firecracker, over its API socket (testing/firecracker-api.ts). It has no user network: ports and shells go through vsock. */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";

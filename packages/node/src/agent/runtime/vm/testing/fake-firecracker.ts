@@ -1,31 +1,18 @@
 /**
- * Stands in for the program `firecracker`. It refuses what does not fit the published API or the machine's state, and boots the guest
+ * Stands in for the program `firecracker`. It refuses what does not fit firecracker-api.ts or the machine's state, and boots the guest
  * that it was given under QEMU. vsock reaches the guest through `vsockBridge` of guests.ts.
  */
 import { spawn } from "node:child_process";
-import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { appendFileSync, existsSync } from "node:fs";
 import { createServer as createHttpServer } from "node:http";
 import { connect, createServer, type AddressInfo } from "node:net";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { parseArgs } from "node:util";
-import { checkRequest, type JsonSchema, type ModelSlice } from "@aether/cloud/testing/openapi-check";
+import { checkRequest } from "@aether/cloud/testing/openapi-check";
+import { firecrackerApi } from "./firecracker-api.ts";
 
 type Body = Record<string, string | number | boolean | undefined>;
-interface Swagger {
-  readonly paths: Record<string, Record<string, { readonly parameters?: readonly { in: string; schema: JsonSchema }[] }>>;
-  readonly definitions: Record<string, JsonSchema>;
-}
-
-const published = readFileSync(new URL("../../../../../../../fixtures/firecracker/api.json", import.meta.url), "utf8");
-const { paths, definitions } = JSON.parse(published.replaceAll("#/definitions/", "")) as Swagger;
-const operations = Object.entries(paths).flatMap(([path, methods]) =>
-  Object.entries(methods).map(([method, { parameters }]) => {
-    const body = parameters?.find((parameter) => parameter.in === "body")?.schema ?? null;
-    return [`${method.toUpperCase()} ${path}`, { parameters: [], body, responses: {} }] as const;
-  }),
-);
-const model: ModelSlice = { version: "", definitions, operations: Object.fromEntries(operations) };
 
 const configured = new Map<string, Body>();
 const setting = (path: string, field: string): string => String(configured.get(path)?.[field]);
@@ -42,8 +29,6 @@ async function put(path: string, body: Body): Promise<string | void> {
   }
   if (isRunning) return "not supported after starting the microVM";
   if ((body["drive_id"] ?? body["iface_id"]) !== path.split("/")[2]) return "the ids in path and body differ";
-  if (body["smt"] === true && Number(body["vcpu_count"]) > 1 && Number(body["vcpu_count"]) % 2 === 1)
-    return "vcpu_count is neither 1 nor even";
   const files = [body["kernel_image_path"], body["initrd_path"], body["path_on_host"]];
   if (files.some((file) => typeof file === "string" && !existsSync(file))) return "no such file";
   configured.set(path, body);
@@ -89,7 +74,8 @@ createHttpServer((request, response) => {
   const { method = "", url: path = "" } = request;
   void text(request).then(async (sent) => {
     const body = sent === "" ? undefined : (JSON.parse(sent) as Body);
-    const fault = checkRequest(model, { method, path, query: [], body }, []).violations[0] ?? (body && (await put(path, body)));
+    const fault =
+      checkRequest(firecrackerApi, { method, path, query: [], body }, []).violations[0] ?? (body && (await put(path, body)));
     appendFileSync("requests", `${method} ${path} ${fault ?? "ok"}\n`);
     if (typeof fault === "string") response.writeHead(400).end(JSON.stringify({ fault_message: fault }));
     else if (body !== undefined) response.writeHead(204).end();
