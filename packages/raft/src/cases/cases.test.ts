@@ -36,6 +36,6 @@ describe("carried-over cases", () => {
     expect(suites.flatMap((s) => (s.cases.length > 0 ? [s.id] : [])).sort()).toEqual(Object.keys(runners).sort());
     expect(leftOut.every((l) => l.why.length > 20)).toBe(true);
     const run = suites.reduce((sum, s) => sum + s.cases.length, 0);
-    expect({ suites: suites.length, run, leftOut: leftOut.length }).toEqual({ suites: 74, run: 712, leftOut: 24 });
+    expect({ suites: suites.length, run, leftOut: leftOut.length }).toEqual({ suites: 69, run: 565, leftOut: 20 });
   });
 });

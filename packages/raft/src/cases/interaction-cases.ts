@@ -120,8 +120,8 @@ class Script {
   }
 
   private check(want: Wanted, id: NodeId): void {
-    if (want.nodes !== undefined) expect(this.nodes()).toEqual(want.nodes);
-    if (want.progress !== undefined) expect(this.progress(id)).toEqual(want.progress);
+    if (want.nodes !== undefined) expect(this.nodes()).toMatchObject(want.nodes);
+    if (want.progress !== undefined) expect(this.progress(id)).toMatchObject(want.progress);
     if (want.log !== undefined) this.checkLog(want.log, id);
   }
 

@@ -50,7 +50,7 @@ class Member {
   }
 }
 
-/** The members and the mail between them, as etcd/raft's interaction scripts expect them to behave. */
+/** The members and the mail between them, moved step by step by commands like those of etcd/raft's interaction tests. */
 export class Environment {
   readonly members: Member[] = [];
   facts: Fact[] = [];

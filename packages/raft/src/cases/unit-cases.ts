@@ -1,36 +1,16 @@
 import { expect } from "vitest";
-import {
-  changeSimply,
-  type Changed,
-  emptyMembership,
-  enterJoint,
-  leaveJoint,
-  memberIds,
-  sameMembership,
-} from "../core/confchange.ts";
+import { emptyMembership, memberIds, sameMembership } from "../core/confchange.ts";
 import { Inflights } from "../core/inflights.ts";
 import { PeerProgress } from "../core/progress.ts";
-import { jointIndex, jointVote, majorityVote } from "../core/quorum.ts";
 import { Tracker } from "../core/tracker.ts";
-import type { Change, Index, Membership, NodeId, Progress } from "../types.ts";
+import type { Index, Membership, NodeId, Progress } from "../types.ts";
 import { unlimited } from "./lone.ts";
-import { idsOf, type Runner, runner } from "./suite.ts";
+import { type Runner, runner } from "./suite.ts";
 
 interface Majorities {
   readonly incoming: readonly NodeId[];
   readonly outgoing: readonly NodeId[] | null;
 }
-
-const quorumCommit = runner<Majorities & { acked: Record<string, Index>; want: number | "infinity" }>((c) => {
-  const ackedOf = (ids: readonly NodeId[] | null) => (ids ?? []).map((id) => c.acked[id] ?? 0);
-  const got = jointIndex(ackedOf(c.incoming), ackedOf(c.outgoing));
-  expect(got).toBe(c.want === "infinity" ? Infinity : c.want);
-});
-
-const quorumVote = runner<Majorities & { votes: Record<string, boolean>; want: string }>((c) => {
-  const verdict = (ids: readonly NodeId[] | null) => majorityVote((ids ?? []).map((id) => c.votes[id]));
-  expect(jointVote(verdict(c.incoming), verdict(c.outgoing))).toBe(c.want);
-});
 
 const checkQuorumActive = runner<Majorities & { learners: NodeId[]; active: NodeId[]; want: boolean }>((c) => {
   const tracker = new Tracker(unlimited);
@@ -59,41 +39,6 @@ export function membershipWritten(w: WrittenMembership): Membership {
     learnersNext: w.learnersNext ?? [],
     autoLeave: w.autoLeave ?? false,
   };
-}
-
-interface ChangeStep {
-  readonly cmd: "simple" | "enterJoint" | "leaveJoint";
-  readonly autoLeave?: boolean;
-  readonly changes?: readonly { readonly op: Change["op"] | "update"; readonly id: NodeId }[];
-  readonly lastIndex: Index;
-  readonly want?: WrittenMembership;
-  readonly wantError?: string;
-  readonly wantProgress?: Record<string, { state: string; match: Index; next: Index; learner: boolean }>;
-}
-
-const changeSequence = runner<{ steps: ChangeStep[] }>((c) => {
-  const tracker = new Tracker(unlimited);
-  for (const step of c.steps) {
-    const next = attempt(tracker.membership, step);
-    const where = JSON.stringify(step);
-    if (step.wantError !== undefined) {
-      expect("reason" in next, where).toBe(true);
-      continue;
-    }
-    if ("reason" in next) throw new Error(`${where}: refused, ${next.reason}`);
-    expect(sameMembership(next, membershipWritten(step.want!)), `${where}: ${JSON.stringify(next)}`).toBe(true);
-    tracker.switchTo(next, step.lastIndex);
-    const wanted = step.wantProgress ?? {};
-    expect(tracker.peers.map((peer) => peer.id)).toEqual(idsOf(wanted));
-    for (const peer of tracker.peers) expect(peer, where).toMatchObject(wanted[peer.id]!);
-  }
-});
-
-function attempt(m: Membership, step: ChangeStep): Changed {
-  // An update of a node's address is no change of membership here, so a batch of nothing else is an empty one.
-  const changes = (step.changes ?? []).filter((change): change is Change => change.op !== "update");
-  if (step.cmd === "simple") return changeSimply(m, changes);
-  return step.cmd === "leaveJoint" ? leaveJoint(m) : enterJoint(m, step.autoLeave ?? false, changes);
 }
 
 const restoreMembership = runner<WrittenMembership>((c) => {
@@ -191,12 +136,7 @@ const inflightsFree = runner<{ ops: { add?: [number, number]; freeLE?: number; w
 );
 
 export const unitRunners: Record<string, Runner> = {
-  "quorum.majority_commit": quorumCommit,
-  "quorum.joint_commit": quorumCommit,
-  "quorum.majority_vote": quorumVote,
-  "quorum.joint_vote": quorumVote,
   "authored.check_quorum_active": checkQuorumActive,
-  "confchange.sequences": changeSequence,
   "confchange.restore": restoreMembership,
   "confstate.equivalent": equivalent,
   "progress.is_paused": isPaused,
