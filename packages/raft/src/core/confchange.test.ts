@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { unlimited } from "../cases/lone.ts";
 import type { Change, Membership } from "../types.ts";
 import { changeSimply, emptyMembership, enterJoint, leaveJoint } from "./confchange.ts";
 import { Tracker } from "./tracker.ts";
@@ -54,7 +55,7 @@ it.each([
 });
 
 it("a new member is probed at the end of the log; a promoted or demoted one keeps its progress", () => {
-  const tracker = new Tracker({ maxInflightMsgs: 4, maxInflightBytes: Infinity });
+  const tracker = new Tracker(unlimited);
   tracker.switchTo(before, 0);
   tracker.switchTo({ ...emptyMembership, voters: [1, 4, 5], learners: [2] }, 7);
   expect(tracker.peers).toMatchObject([
