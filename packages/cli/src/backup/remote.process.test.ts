@@ -1,6 +1,6 @@
 /** A cluster that pushes its backups to a company's git server: a private authority, a token, and hooks that have the last word. */
 import { execFileSync } from "node:child_process";
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { serveGit, type GitServer } from "@aether/store/git/testing/git-server";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -99,12 +99,12 @@ describe("backups pushed to a git server of a company", () => {
     expect(Number(git("rev-list", "--count", `${there}..main`))).toBeGreaterThanOrEqual(6);
   });
 
-  it("are named by whoever destroys the cluster: they stay", async () => {
+  it("are named by whoever destroys the cluster: they stay, and so does the secret that opens them", async () => {
+    const secret = readFileSync(join(operator.clusterFolder, "secret"), "utf8");
     const gone = await run("cluster destroy --yes");
     expect(gone.stdout).toContain(`its backups stay, with all settings in them:\n  ${server.url}a.git\n`);
-    expect([gone.stderr, gone.stdout]).toEqual([
-      expect.stringMatching(/first copy \S+\/secret\n/),
-      expect.stringContaining("cluster secret"),
-    ]);
+    const kept = join(operator.home, "secrets", /cluster_secret = "\$\{secrets:(\S+)\}"/.exec(gone.stderr)?.[1] ?? "unnamed");
+    expect(gone.stderr).toContain(`the cluster secret is kept in ${kept};`);
+    expect([readFileSync(kept, "utf8"), statSync(kept).mode & 0o777]).toEqual([secret, 0o600]);
   });
 });

@@ -243,7 +243,7 @@ export const clusterCommands: readonly CommandSpec[] = [
       "In a cloud it needs credentials and the journal or cluster file, but no running\n" +
       "node. It finds machines by their labels, deletes them, and waits until the\n" +
       "provider reports none. It refuses if it finds over two machines more than\n" +
-      "expected; see --at-most.",
+      "expected; see --at-most. A generated cluster secret is kept, since backups need it.",
     examples: [
       { line: "aether cluster destroy", about: "asks for the cluster's name" },
       { line: "aether cluster destroy staging --yes", about: "asks nothing" },

@@ -8,6 +8,7 @@ import type { Doom, Doomed } from "../cloud/cloud-destroy.ts";
 import { contextOf } from "../context/connection.ts";
 import { forgetCluster } from "../context/contexts.ts";
 import { clusterFolder, type ClusterFolder } from "../home/home.ts";
+import { keepSecretForBackups } from "../identity/outliving-secret.ts";
 import { counted } from "../shell/counted.ts";
 import { confirmByName } from "../shell/confirm.ts";
 import type { Invocation, Run } from "../shell/command.ts";
@@ -36,7 +37,6 @@ export const run: Run = async (call, shell) => {
   const folder = clusterFolder(shell.home, name, journal?.settings.dataDir ?? null);
   const agents = Math.max(journal?.agents ?? 0, await countDoomedAgents(shell, name, journal));
   const work = call.switched("yes") || call.switched("dry-run") ? "" : await doomedWork(shell.home, name);
-  shell.err(await secretWarning(journal, folder));
   const hosts = (journal?.identity == null ? (plan ?? journal) : journal)?.hosts;
   if (hosts !== undefined) {
     const { path = null, remote = null } = (journal ?? plan)?.settings.backup ?? {};
@@ -103,8 +103,9 @@ async function destroyLocal(call: Invocation, shell: Shell, name: string, { fold
     );
     return exit.done;
   }
-  const what = `this ends ${counted(names.length, "instance")} of cluster ${name} and removes the data, the cluster's secret and its keys`;
+  const what = `this ends ${counted(names.length, "instance")} of cluster ${name} and removes the data and the cluster's keys`;
   await confirmByName(shell, what + work, name, call.switched("yes"));
+  const kept = await keepSecretForBackups(shell, folder);
   const progress = follow(shell);
   await withClusterLock(folder, "cluster destroy", async () => {
     if (journal !== null) await writeJournal(folder.journal, { ...journal, state: "destroying" });
@@ -115,7 +116,7 @@ async function destroyLocal(call: Invocation, shell: Shell, name: string, { fold
   progress.end();
   const words = `${name} is destroyed: ${counted(names.length, "instance")}, their data and the cluster's keys are gone`;
   const left = await backupsLeft(journal, names);
-  printResult(call, shell, { name, deleted: names, left }, `${words}${leftText(left)}`);
+  printResult(call, shell, { name, deleted: names, left, ...kept }, `${words}${leftText(left)}`);
   return exit.done;
 }
 
@@ -135,8 +136,9 @@ async function destroyInCloud(
     printResult(call, shell, shown, doomText(name, doomed.settings.provider, doom, balancersOf(doomed)));
     return exit.done;
   }
-  const what = `this deletes ${counted(names.length, "instance")} of cluster ${name} at ${doomed.settings.provider}, with all data, secret and keys`;
+  const what = `this deletes ${counted(names.length, "instance")} of cluster ${name} at ${doomed.settings.provider}, with all data and keys`;
   await confirmByName(shell, what + work, name, call.switched("yes"));
+  const kept = await keepSecretForBackups(shell, folder);
   const progress = follow(shell);
   const act = async (): Promise<void> => {
     if (journal !== null) await writeJournal(folder.journal, { ...journal, state: "destroying" });
@@ -148,7 +150,7 @@ async function destroyInCloud(
   progress.end();
   const words = `${name} is destroyed: ${counted(names.length, "instance")} at ${doomed.settings.provider}, and the cluster's keys are gone`;
   const left = await backupsLeft(journal, []);
-  printResult(call, shell, { name, deleted: names, left }, `${words}${leftText(left)}`);
+  printResult(call, shell, { name, deleted: names, left, ...kept }, `${words}${leftText(left)}`);
   return exit.done;
 }
 
@@ -168,13 +170,6 @@ const leftText = (left: readonly string[]): string =>
     ? ""
     : `\nits backups stay, with all settings in them:\n${left.map((place) => `  ${printable(place)}`).join("\n")}\n` +
       "a cluster from them needs this one's name and cluster secret, or it cannot read their secrets, the passwords of volumes' backups among them";
-
-/** Before the question, while the secret can still be copied. */
-async function secretWarning(journal: Journal | null, { secret }: ClusterFolder): Promise<string> {
-  const { path = null, remote = null } = journal?.settings.backup ?? {};
-  if ((path ?? remote) === null || (await readIfThere(secret)) === null) return "";
-  return `warning: the secrets in the backups that stay need the cluster secret, which is deleted; to keep it, first copy ${secret}\n`;
-}
 
 /** With credentials of another account, or for another region, nothing is seen and everything goes on costing money. */
 function refuseUnseen(journal: Journal | null, cloud: string): void {

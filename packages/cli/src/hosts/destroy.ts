@@ -13,6 +13,7 @@ import { sideBySide } from "../provider/side-by-side.ts";
 import { withClusterLock } from "../provider/local-cluster.ts";
 import { forgetContext } from "../context/contexts.ts";
 import { clusterFolder } from "../home/home.ts";
+import { keepSecretForBackups } from "../identity/outliving-secret.ts";
 import type { Invocation } from "../shell/command.ts";
 import { confirmByName } from "../shell/confirm.ts";
 import { exit, Failure } from "../shell/failure.ts";
@@ -68,10 +69,11 @@ export async function destroyOnHosts(call: Invocation, shell: Shell, doomed: Doo
   const places = found.map(({ host }) => host).join(", ") || "no host";
   await confirmByName(
     shell,
-    `this removes cluster ${name} from ${places}, with all data, secret and keys${doomed.work ?? ""}`,
+    `this removes cluster ${name} from ${places}, with all data and keys${doomed.work ?? ""}`,
     name,
     call.switched("yes"),
   );
+  const kept = await keepSecretForBackups(shell, folder);
   await withClusterLock(folder, "cluster destroy", async () => {
     if ((await readIfThere(folder.installations)) !== recorded)
       throw new Failure(
@@ -87,7 +89,7 @@ export async function destroyOnHosts(call: Invocation, shell: Shell, doomed: Doo
   const backups = doomed.backups(found.map(({ host }) => host));
   const rest = uncleaned.length === 0 ? "" : `\nnot removed from ${uncleaned.join(", ")}; run there: sudo sh ${uninstaller}`;
   const words = `${name} is destroyed: removed from ${places}${rest}${backups.text}`;
-  printResult(call, shell, { name, deleted: found.map(nodeOf), left: backups.left, uncleaned }, words);
+  printResult(call, shell, { name, deleted: found.map(nodeOf), left: backups.left, uncleaned, ...kept }, words);
   return exit.done;
 }
 
