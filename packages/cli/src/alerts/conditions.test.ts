@@ -69,8 +69,8 @@ const issued = (daysLeft: number) =>
 const advanced = (trigger: Trigger, state: State = "preparing") =>
   DeploymentAdvanced.of("web.2", { trigger, state, step: 1, reason: "" });
 const begun = (generation: number) => GenerationBegun.of("current", { generation, clusterId: "ab".repeat(16) });
-const backupJob = (bits: string, state: string) => [
-  sample("VolumeJobRequested", { id: `db.0.data.${bits}`, task: { kind: "backup" } }),
+const backupJob = (bits: string, state: string, kind = "backup") => [
+  sample("VolumeJobRequested", { id: `db.0.data.${bits}`, task: { kind }, dueAt: 1 }),
   sample("VolumeJobEnded", { id: `db.0.data.${bits}`, state }),
 ];
 
@@ -190,6 +190,18 @@ const stories: readonly (readonly [
     "aether volume jobs db.0.data",
     [sample("VolumeBound"), ...backupJob("00000001", "failed")],
     backupJob("00000002", "succeeded"),
+  ],
+  [
+    "volume-backup-failing:db.0.data warning",
+    "aether volume jobs db.0.data",
+    [sample("VolumeBound"), ...backupJob("00000001", "failed", "verify"), ...backupJob("00000002", "succeeded")],
+    backupJob("00000003", "succeeded", "verify"),
+  ],
+  [
+    "volume-backup-failing:db.0.data warning",
+    "aether volume jobs db.0.data",
+    [sample("VolumeBound"), ...backupJob("00000001", "failed", "snapshot"), ...backupJob("00000002", "succeeded")],
+    backupJob("00000003", "succeeded", "snapshot"),
   ],
   [
     "cloud-machine-missing:n3 warning",

@@ -27,15 +27,19 @@ it("names what ended with the old cluster's machines, and nothing that a box bri
     agent("box2", { duty: "drained", reason: "reboot 0000abcd" }),
     ...[entrance("a1"), entrance("box1")],
     ...[volume("db.0.data", "a1"), volume("db.1.data", "box1"), volume("web.0.data", "a1", "nfs")],
+    volume("cache.0.data", "a1"),
+    { noun: "workload", id: "db", wanted: { spec: { backup: { repository: {} } }, state: "running" } },
     ...["receiver", "feed", "chassis", "metrics-export"].map((noun) => ({ noun, id: "ops", wanted: {} })),
   ];
   const typed = leftBehind(things).map(({ command }) => command);
-  expect(typed.slice(0, 6)).toEqual([
+  expect(typed.slice(0, 8)).toEqual([
     "aether cluster scale --agents 1",
     "aether node label a1 rack=r7 --max-cpu 500m",
     "aether node undrain box2",
     "aether entrance open a1",
     "aether volume restore db.0.data",
+    "aether volume remove cache.0.data",
+    "aether volume backups VOLUME --refresh",
     "aether alerts receiver resume ops",
   ]);
   for (const command of typed) parse(command);

@@ -8,12 +8,15 @@ import { defaultSettings, type EntranceSettings } from "@aether/core/entrance/se
 import { isMachineDrain, isRebootDrain } from "@aether/core/node/borrowed-drain";
 import type { LooseEnd } from "@aether/core/restore-report/goes-on";
 import { quoted } from "@aether/core/text/shell-quote";
-import { isShared, type Storage } from "@aether/core/workload-spec/storage";
+import { writerOf, type VolumeRow } from "@aether/core/volume/state";
+import { isShared } from "@aether/core/workload-spec/storage";
 import { timeFlags } from "../routes/entrance-settings.ts";
 import { counted } from "../shell/counted.ts";
 
-/** Null: the thing is back. `isGone`: whether a node's agent ended with the old cluster. */
-type Describe = (id: string, wanted: never, isGone: (node: string) => boolean) => LooseEnd | null;
+type Test = (id: string) => boolean;
+/** Null: the thing is back. `isGone`: whether a node's agent ended with the old cluster. `hasRepository` is of a workload. */
+type Describe = (id: string, wanted: never, isGone: Test, hasRepository: Test) => LooseEnd | null;
+type Workload = { readonly spec: { readonly backup?: { readonly repository?: unknown } }; readonly state: string };
 
 /** By noun, in the order in which to type the commands. */
 const descriptions: Readonly<Record<string, Describe>> = {
@@ -33,12 +36,18 @@ const descriptions: Readonly<Record<string, Describe>> = {
           what: `the entrance on ${id}${isMemberName(id) ? ", with its settings" : ""}`,
           command: line("entrance open", id, ...entranceFlags(settings)),
         },
-  volume: (id, { node, used, driver }: Pick<Storage, "driver"> & { node: string; used: boolean }, isGone) =>
-    used && isGone(node) && !isShared(driver)
-      ? { what: `the data of volume ${id}, which was on ${node}`, command: line("volume restore", id) }
-      : null,
-  workload: (id, { spec, state }: { spec: { backup?: { repository?: unknown } }; state: string }) =>
-    spec.backup?.repository === undefined || state === "removed"
+  volume: (id, row: VolumeRow, isGone, hasRepository) => {
+    if (!row.used || !isGone(row.node) || isShared(row.driver)) return null;
+    const what = `the data of volume ${id}, which was on ${row.node}`;
+    return hasRepository(writerOf({ id, row }))
+      ? { what, command: line("volume restore", id) }
+      : {
+          what: `${what}; its workload names no repository, so it waits until you give the data up`,
+          command: line("volume remove", id),
+        };
+  },
+  workload: (id, { state }: Workload, _isGone, hasRepository) =>
+    !hasRepository(id) || state === "removed"
       ? null
       : { what: `the list of backups of each volume of ${id}`, command: "aether volume backups VOLUME --refresh" },
   receiver: (id) => ({ what: `receiver ${id} is paused`, command: line("alerts receiver resume", id) }),
@@ -72,10 +81,14 @@ export function leftBehind(things: readonly WantedThing[], agents = 0): readonly
     what: `${counted(made, "agent")} that the provider had made`,
     command: `aether cluster scale --agents ${made}`,
   };
+  const backedUp = new Set(
+    byNoun.get("workload")?.flatMap(({ id, wanted }) => ((wanted as Workload).spec.backup?.repository === undefined ? [] : id)),
+  );
+  const tests = [(node: string) => !followers.has(node), (workload: string) => backedUp.has(workload)] as const;
   return [
     ...(made > agents ? [scale] : []),
     ...Object.entries(descriptions).flatMap(([noun, describe]) =>
-      (byNoun.get(noun) ?? []).flatMap(({ id, wanted }) => describe(id, wanted as never, (node) => !followers.has(node)) ?? []),
+      (byNoun.get(noun) ?? []).flatMap(({ id, wanted }) => describe(id, wanted as never, ...tests) ?? []),
     ),
     ...neverBackedUp,
   ];

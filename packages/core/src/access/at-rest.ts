@@ -42,6 +42,9 @@ export function locateAtRest(
   if (volume?.row.wanted !== "kept") return reject("not_found", `there is no volume ${id}`, "see: aether volume list");
   if (writerOf(volume) !== name)
     return reject("conflict", `the volume ${id} belongs to ${writerOf(volume)}`, "copy through that workload");
+  // What lies at its place may be what another tenant's volume has left.
+  if (volume.row.tenant !== null && !volume.row.used)
+    return reject("conflict", `the volume ${id} has no data yet`, `see: aether workload show ${name}`);
   const writes = request.t === "upload";
   if (writes && found.entry.readOnly === true)
     return reject("conflict", `the volume ${id} is read-only`, "change its access first");

@@ -17,6 +17,7 @@ import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { dispatchOf, orderOn } from "./dispatch.ts";
 import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
+import { snapshotExcess } from "./snapshot-quota.ts";
 import { catalogOf, catalogs, isOfWorkload } from "./state.ts";
 import { declarationOf, isBeingDeletedOn, needsData, policyOf, snapshotsOf } from "./target.ts";
 
@@ -61,7 +62,9 @@ function stepOf(world: World, job: VolumeJob): Events {
   if (row.cancelling) return answers(world, row.node ?? "") ? [] : [cancellation(id)];
   if (row.state === "staged") return swapObstacle(world, job) === null ? swap(world, job) : [];
   const dispatch = row.state === "queued" ? dispatchOf(world, job) : {};
-  return "node" in dispatch ? [orderOn(world, job, String(dispatch.node))] : [];
+  if (!("node" in dispatch)) return [];
+  const excess = row.task.kind === "snapshot" ? snapshotExcess(world, row.volume, row.dueAt !== null) : null;
+  return [excess === null ? orderOn(world, job, String(dispatch.node)) : failure(id, excess)];
 }
 
 /** A node that is only silent may still finish. */

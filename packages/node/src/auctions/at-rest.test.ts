@@ -1,5 +1,6 @@
 /** Who may copy what, of a workload that does not run. */
 import { locateAtRest } from "@aether/core/access/at-rest";
+import { VolumeBound } from "@aether/core/volume/events";
 import { GiB } from "@aether/core/workload-spec/testing/specs";
 import { beforeAll, expect, it } from "vitest";
 import { Market } from "./testing/market.ts";
@@ -34,6 +35,13 @@ it.each([
   ["ann@shop", "dump:dumps", "forbidden"],
   ["bob@blog", "db:/srv", "not_found"],
 ])("%s, %s: %s", (by, target, wanted) => expect(locate(by, target)).toBe(wanted));
+
+it("a tenant's volume that no instance has used is not read: another's data may lie in its place", () => {
+  const binding = { node: "a1", driver: "folder", sizeBytes: GiB, tenant: "shop" } as const;
+  m.apply([VolumeBound.of("db.1.data", binding)]);
+  const found = locateAtRest(m.world, { name: "ann@shop" }, "db", { t: "download", placement: "db.1", path: "/srv" });
+  expect(found).toMatchObject({ message: "the volume db.1.data has no data yet" });
+});
 
 it("nothing is copied into a read-only volume, or through an older agent", () => {
   expect([locate("admin", "db:/srv", "upload"), locate("admin", "db:/srv/wal", "upload")]).toEqual(["db.0.data .", "conflict"]);

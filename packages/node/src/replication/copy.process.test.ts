@@ -1,18 +1,21 @@
 /** Copies between two agents' replicators, over real sockets and disks. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { addEntry, type Entry } from "../agent/replication/listing.ts";
 import { whilePaused } from "../agent/replication/pause.ts";
 import { ReplicaStore } from "../agent/replication/store.ts";
+import { attachVolumes } from "../agent/resources/volumes.ts";
 import { claimEpoch } from "../agent/runtime/disks/epoch-mark.ts";
 import { folderDriver } from "../agent/runtime/disks/folder.ts";
 import { lostPromotions } from "../agent/runtime/disks/promotion-note.ts";
+import { LocatedDriver } from "../agent/runtime/disks/shared-folder.ts";
 import { Launcher } from "../agent/runtime/launcher.ts";
-import { dataDirOf, disposeTask, taskOf } from "../agent/runtime/testing/task.ts";
+import { assignmentOf, dataDirOf, disposeTask, taskOf } from "../agent/runtime/testing/task.ts";
+import { emptyView } from "../agent/view.ts";
 import { id, startPair } from "./testing/pair.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
@@ -48,6 +51,27 @@ async function setUp(hasCgroups = true) {
   await order();
   return { order, copy, sh, run, wire, placeOn, locate, dir };
 }
+
+it("a node that sees the primary's own disk at the location sets nothing aside, and refuses to be its replica", async () => {
+  const task = taskOf({});
+  const location = dataDirOf(task);
+  mkdirSync(join(location, "aether-volumes"), { recursive: true });
+  const optionsOf = (node: string) => ({ dataDir: join(location, node), driver: async () => new LocatedDriver(location) });
+  const { order, copy, close } = await startPair({ driver: "folder", location }, (node) => ({
+    ...optionsOf(node),
+    launcher: new Launcher(location),
+    tasks: () => [],
+  }));
+  onTestFinished(() => close().then(() => disposeTask(task)));
+  await attachVolumes(
+    { ...optionsOf("a"), node: "a", runtimes: optionsOf("a"), view: () => emptyView },
+    assignmentOf({ volumes: [{ name: "data", path: "data", sizeBytes: 1, driver: "folder", location }] }),
+  );
+  await order({ replica: null });
+  await order();
+  expect(readdirSync(join(location, "aether-volumes"))).toEqual([id, `${id}@epoch`]);
+  await expect(copy()).rejects.toThrow("give each node a disk of its own");
+});
 
 it("a promoted replica has the same tree, and a second copy sends only what differs", async () => {
   const { order, copy, sh, wire } = await setUp();

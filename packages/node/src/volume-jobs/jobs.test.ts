@@ -7,6 +7,7 @@ import { showCatalog, showJob } from "@aether/core/volume-backup/show";
 import { catalogs } from "@aether/core/volume-backup/state";
 import { volumeJobGrant } from "@aether/core/volume-job/grant";
 import { volumeJobs } from "@aether/core/volume-job/state";
+import { volumeJobView } from "@aether/core/volume-job/view";
 import { volumes } from "@aether/core/volume/state";
 import { defaultBackupPolicy, type BackupPolicy } from "@aether/core/workload-spec/backup";
 import { GiB, specOf } from "@aether/core/workload-spec/testing/specs";
@@ -100,6 +101,17 @@ describe("backups", () => {
     await report(m, ordered(m)[0]!.id, { outcome: { fault: "no" } });
     await report(m, ordered(m)[0]!.id, { outcome: { fault: "no" } });
     expect(dueMinutes()).toEqual([1, 2, 3, 4, 5, 64]);
+  });
+
+  it("tell a node of level 6 which of them are scheduled", async () => {
+    const m = await running({ schedule: everyMinute });
+    const order = (level: number) => volumeJobView.render(ordered(m)[0]!.row, level, m.world);
+    await ask(m, { kind: "backup" });
+    expect(order(6)).not.toHaveProperty("scheduled");
+    await finishAll(m);
+    await m.pass(60_000);
+    expect(order(6)).toHaveProperty("scheduled", true);
+    expect(order(5)).not.toHaveProperty("scheduled");
   });
 
   it("wait for a node that is silent or too old, and say so", async () => {
@@ -279,6 +291,20 @@ describe("a tenant's people", () => {
     );
     expect(refusal(m, "CancelVolumeJob", await ask(m, { kind: "backup" }), {}, deploy)).toMatch(/^not_found/);
     expect([declare(m, policy, operator), declare(m, { ...policy, schedule: everyMinute })]).toEqual(["ok", "ok"]);
+  });
+
+  it("take snapshots only within their disk quota, and the schedule goes on replacing its own", async () => {
+    const m = await shop();
+    m.must("SetTenant", "shop", { tenant: { quota: { diskBytes: 3.5 * GiB }, vlan: null } });
+    await m.order("RemoveWorkload", "db", { purge: true, volumes: true });
+    m.receipt("a1", "ReportVolume", id, { deleted: m.world.get(volumes, id)?.row.index });
+    await m.order("DrainAgent", "a2");
+    const backup = { ...policy, snapshotSchedule: everyMinute, keepSnapshots: 2 };
+    await m.run("db", { tenant: "shop", backup }, { volumes: [plain] });
+    await m.pass(240_000);
+    await finishAll(m);
+    expect(showCatalog(m.world, id)).toMatchObject({ snapshots: [{}, {}], problems: [] });
+    expect(shown(m, await ask(m, { kind: "snapshot" })).outcome.fault).toMatch(/^with its snapshots, tenant shop would hold 4/);
   });
 
   it("name no location, which could lie in a volume of theirs", async () => {

@@ -6,7 +6,8 @@ import type { CopyOrder, Holders, VolumeOrder } from "@aether/core/volume/order"
 import type { Storage } from "@aether/core/workload-spec/storage";
 import type { AgentPorts } from "../ports.ts";
 import { locateVolume } from "../resources/volumes.ts";
-import { claimEpoch, markOf } from "../runtime/disks/epoch-mark.ts";
+import { DataNotes } from "../runtime/disks/data-notes.ts";
+import { claimEpoch, markOf, ownThreads } from "../runtime/disks/epoch-mark.ts";
 import { forgetPromotion, notePromotion } from "../runtime/disks/promotion-note.ts";
 import { ZfsDriver } from "../runtime/disks/zfs.ts";
 import type { Launcher } from "../runtime/launcher.ts";
@@ -100,7 +101,15 @@ export class Replicator {
     await this.#inTurn(id, async () => {
       signal.throwIfAborted();
       const mirror = await this.#mirrorOf(id, part.storage);
-      if (t === "volume-receive") return claimSendersEpoch(records, mirror).then(() => mirror.receive(records, signal));
+      if (t === "volume-receive") {
+        const other = await this.#otherWriter(mirror);
+        if (other !== undefined)
+          throw new Error(
+            `${other} writes to ${mirror.place} too; give each node a disk of its own there. ` +
+              `If the disk has moved here, delete ${notesOf(mirror).fileOf("node", other)}`,
+          );
+        return claimSendersEpoch(records, mirror).then(() => mirror.receive(records, signal));
+      }
       if (!(await mirror.hasData())) throw new Error("the volume's data is missing");
       await records.write("epoch", JSON.stringify(await markOf(mirror.place)));
       const writer = () => this.#writers(id).find(({ pid }) => pid !== undefined);
@@ -140,6 +149,8 @@ export class Replicator {
         await mirror.dropCopy();
       }
     } else if (this.#writers(id).length > 0) return undefined;
+    else if (!(isReplica && holders.promoting) && (await this.#otherWriter(mirror)) !== undefined)
+      return { index, leftovers: [] };
     else if (isReplica && holders.promoting)
       unpacked ??= await mirror.promote(index, over.signal).then(
         () => true as const,
@@ -148,6 +159,7 @@ export class Replicator {
     else {
       await forgetPromotion(dataDir, id);
       await mirror.setAside();
+      await notesOf(mirror).set("began", null);
       if (!isReplica && holders.superseded) await mirror.dropCopy();
     }
     const { aside, copy } = await mirror.remains();
@@ -157,6 +169,11 @@ export class Replicator {
   async #mirrorOf(id: string, storage: Storage): Promise<Mirror> {
     const { disks, place } = await locateVolume({ runtimes: this.#o, dataDir: this.#o.dataDir }, id, storage);
     return disks instanceof ZfsDriver ? new ZfsMirror(place, id, disks) : fileMirror(place);
+  }
+
+  /** Two nodes may see one disk at a `location`. What lies there is then the primary's live data, and not this node's to set aside. */
+  async #otherWriter(mirror: Mirror): Promise<string | undefined> {
+    return (await notesOf(mirror).values("node")).find((node) => node !== this.#o.node);
   }
 
   #writers(id: string) {
@@ -171,6 +188,8 @@ export class Replicator {
     return done;
   }
 }
+
+const notesOf = ({ place }: Mirror): DataNotes => new DataNotes({ place, files: ownThreads });
 
 /** Like a start, so the replica refuses a primary that a later one has followed. */
 async function claimSendersEpoch(records: Records, { place }: Mirror): Promise<void> {

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
@@ -36,6 +36,25 @@ it.each(["folder", "shared"] as const)("a %s volume refuses an older epoch, also
   await start(1, 100);
   await start(2, 3);
   await expect(start(1, 100)).rejects.toThrow("epoch 2.3");
+});
+
+it.each(["folder", "shared"] as const)("what a %s volume has left goes to no other tenant", async (driver) => {
+  const { node } = setUp(driver);
+  const volumes = [{ name: "data", path: "d", sizeBytes: 1, driver }];
+  const start = async (tenant: string | null, used = false) =>
+    (await attachVolumes(node({ things: { "volume/web.0.data": { used } } }), assignmentOf({ volumes }, { tenant })))["data"];
+  const path = (await start("shop"))?.path ?? "";
+  await start("shop");
+  for (const tenant of ["blog", null]) await expect(start(tenant)).rejects.toThrow("of another owner has left its data");
+  // As a release before the notes has left it.
+  rmSync(`${path}@epoch/tenant=shop`);
+  await expect(start("blog")).rejects.toThrow(`making the file ${path}@epoch/tenant=blog`);
+  await start("shop", true);
+  writeFileSync(`${path}@epoch/tenant=blog`, "");
+  await start("blog");
+  await expect(start("shop")).rejects.toThrow("of another owner");
+  rmSync(path, { recursive: true });
+  await start("shop");
 });
 
 it("a volume that was used does not start empty", async () => {

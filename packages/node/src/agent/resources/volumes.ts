@@ -6,6 +6,7 @@ import type { View } from "../ports.ts";
 import { accountOf } from "../runtime/account.ts";
 import { tenantAccountOf } from "../runtime/confinement.ts";
 import { slow } from "../runtime/disks/content.ts";
+import { DataNotes, refuseForeignData } from "../runtime/disks/data-notes.ts";
 import { childProcesses, claimEpoch, markFolder, ownThreads, refuseOlder } from "../runtime/disks/epoch-mark.ts";
 import { volumeFolder } from "../runtime/disks/folder.ts";
 import { forgetPromotion } from "../runtime/disks/promotion-note.ts";
@@ -58,11 +59,22 @@ async function attachWriter(sources: VolumeSources, assignment: Assignment, entr
   const id = volumeIdOf(workload, slot, entry);
   const { disks, place, files } = await locateVolume(sources, id, entry);
   const order = sources.view().things[`volume/${id}`] as VolumeOrder | undefined;
-  if (order?.used === true && !(await disks.has(id))) throw new Error(`the data of volume ${id} is missing`);
+  const [hasData, notes, { tenant }] = [await disks.has(id), new DataNotes({ place, files }), assignment];
+  if (order?.used === true && !hasData) throw new Error(`the data of volume ${id} is missing`);
   // After a recovery a placement from before a promotion can come back.
   if ((order?.holders?.primary ?? sources.node) !== sources.node)
     throw new Error(`the volume ${id} is on ${order?.holders?.primary} now`);
+  // On its own disk a node has the data of a used volume, whatever an older note says: a promotion may have brought it.
+  if (hasData && (order?.used !== true || isShared(entry.driver)))
+    await refuseForeignData(notes, id, tenant, tenant !== null && order?.used === false);
   await claimEpoch(place, { generation, index }, files);
+  const note = async (): Promise<void> => {
+    if (!hasData) await notes.set("began", "empty");
+    await notes.set("tenant", tenant ?? "");
+    if (entry.location !== undefined && !isShared(entry.driver)) await notes.set("node", sources.node);
+  };
+  // A volume from before the notes must also start on a full disk.
+  await (hasData ? note().catch(() => undefined) : note());
   const disk = await disks.attach(id, entry.sizeBytes, template.kind === "vm" ? "device" : "folder");
   if (template.kind === "vm" && assignment.tenant !== null && disk.type === "folder") await refuseLinks(id, disk.path);
   if (entry.mode !== undefined) await runTool("chmod", [entry.mode.toString(8), "--", disk.path]);

@@ -2,22 +2,43 @@
 import type { Consistency } from "@aether/core/volume-job/shapes";
 import { noData, type Disk } from "../runtime/disks/content.ts";
 import { FolderContent, isFolder } from "../runtime/disks/folder-content.ts";
+import type { DiskDriver } from "../runtime/runtime.ts";
 import { runTool } from "../runtime/tool.ts";
 import { betweenHooks } from "./hooks.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
 import { Omissions } from "./omissions.ts";
 import { countOf, messageOf, shortId } from "./restic-output.ts";
 import { isIncomplete, lacksRepository, type Restic } from "./restic.ts";
+import { listed, listIfThere } from "./repository.ts";
 import { takeSnapshot } from "./snapshots.ts";
 
 /** No operator's snapshot has a dot. With the same path each time, restic reads only the files that have changed. */
 export const backupSnapshot = "aether.backup";
 
 export async function backUp(job: Job): Promise<void> {
-  const { volume, sizeBytes, policy } = job.order;
-  const [driver, restic] = [await job.driver(), await job.restic()];
+  const { volume, scheduled } = job.order;
+  const [driver, restic, notes] = [await job.driver(), await job.restic(), await job.notes()];
   if (!(await driver.has(volume))) throw noData(volume);
   if (job.isResumed) await forgetAttempts(job, restic);
+  if (scheduled === true && (await notes.values("began")).includes("empty")) await refuseOverEarlier(job, restic);
+  await readAndStore(job, driver, restic);
+  await notes.set("began", null);
+}
+
+/** After a loss the new volume's backup would be the newest, which a restore takes, and the rules would remove the good ones for it. */
+async function refuseOverEarlier(job: Job, restic: Restic): Promise<void> {
+  const { volume, tenant } = job.order;
+  const earlier = await listIfThere(restic, "--host", hostOf(volume, tenant));
+  if (earlier.every(({ tags }) => tags.has("empty"))) return;
+  job.outcome.backups = listed(earlier);
+  throw new Error(
+    `${volume} began empty, and the repository has backups of an earlier one, so the schedule waits; ` +
+      `to get that data back: aether volume restore ${volume}; to go on with the new: aether volume backup ${volume}`,
+  );
+}
+
+async function readAndStore(job: Job, driver: DiskDriver, restic: Restic): Promise<void> {
+  const { volume, sizeBytes, policy } = job.order;
   const isStopped = job.writer() === undefined;
   if (driver instanceof FolderContent && (isStopped || policy.method !== "snapshot")) {
     if (!isStopped && job.order.tenant !== null && !job.order.machine && process.getuid?.() !== 0)
@@ -30,7 +51,7 @@ export async function backUp(job: Job): Promise<void> {
   }
   try {
     const consistency = await takeSnapshot(job, backupSnapshot);
-    const opened = await driver.openSnapshot(volume, backupSnapshot);
+    const opened = await driver.openSnapshot(volume, backupSnapshot, job.withRoom);
     try {
       await store(job, restic, opened, consistency);
     } finally {
@@ -119,9 +140,6 @@ async function sourceOf({ type, path }: Disk, enter: string) {
 
 /** So a job leaves at most one backup, and only one that it has reported. */
 async function forgetAttempts(job: Job, restic: Restic): Promise<void> {
-  const left = await restic.list("--tag", `job=${job.id}`).catch((error: unknown) => {
-    if (lacksRepository(error)) return [];
-    throw error;
-  });
+  const left = await listIfThere(restic, "--tag", `job=${job.id}`);
   if (left.length > 0) await restic.run(["forget", ...left.map(({ id }) => id)]);
 }

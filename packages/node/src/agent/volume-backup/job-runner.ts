@@ -1,7 +1,7 @@
 /** Carries out one job, and remembers on disk what the next agent must know of it. */
 import { EventEmitter, once } from "node:events";
 import { mkdir } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { Epoch } from "@aether/core/kernel/view";
 import { faultCharsMax, snapshotNamePattern, snapshotsMax } from "@aether/core/volume-job/limits";
 import type { JobReport, Outcome, Progress } from "@aether/core/volume-job/shapes";
@@ -11,6 +11,7 @@ import type { AgentFolder } from "../folder.ts";
 import type { AgentPorts } from "../ports.ts";
 import { locateVolume } from "../resources/volumes.ts";
 import type { FetchSecrets } from "../resources/fetch-secrets.ts";
+import { DataNotes } from "../runtime/disks/data-notes.ts";
 import { claimEpoch, refuseOlder } from "../runtime/disks/epoch-mark.ts";
 import { replicaFolder, volumeFolder } from "../runtime/disks/folder.ts";
 import { notePromotion } from "../runtime/disks/promotion-note.ts";
@@ -26,6 +27,7 @@ import type { Instances, Job } from "./job.ts";
 import { list, verify } from "./repository.ts";
 import { Restic } from "./restic.ts";
 import { restore } from "./restore.ts";
+import { whileRoomLasts } from "./room.ts";
 import { secretOf } from "./secrets.ts";
 import { rollBack, snapshot } from "./snapshots.ts";
 
@@ -47,7 +49,8 @@ type State = { readonly progress: Progress } | { readonly staged: true } | { rea
 
 export const jobsFolder = "volume-jobs";
 
-const jobMsMax = 24 * 3_600_000;
+/** Not of the whole job: a large volume behind a slow link could never be restored. */
+const stalledMsMax = 24 * 3_600_000;
 /** Each report is an entry of the log. The first ones come sooner. */
 const [progressMs, progressMsMax] = [1_000, 30_000];
 const restartsMax = 3;
@@ -121,8 +124,8 @@ export class JobRunner {
 
   async #attempt(): Promise<Outcome> {
     const restart = new AbortController();
-    const late = setTimeout(() => restart.abort(new Error("it took more than 24 hours")), jobMsMax).unref();
-    const job = this.#jobOf(restart);
+    const late = setTimeout(() => restart.abort(new Error("it has made no progress for 24 hours")), stalledMsMax).unref();
+    const job = this.#jobOf(restart, late);
     try {
       if (this.#record?.owesHook === true) await runAfterHook(job);
       delete job.outcome.fault;
@@ -147,7 +150,8 @@ export class JobRunner {
     return { ...job.outcome, ...(fault !== undefined && { fault: fault.slice(0, faultCharsMax).toWellFormed() }) };
   }
 
-  #jobOf(restart: AbortController): Job {
+  #jobOf(restart: AbortController, late: NodeJS.Timeout): Job {
+    let doneBytes = 0;
     const [p, order, signal] = [this.#p, this.#order, AbortSignal.any([this.#ending.signal, restart.signal])];
     return {
       ...p,
@@ -157,18 +161,28 @@ export class JobRunner {
       isResumed: this.#record !== null,
       outcome: {},
       driver: () => p.driver(order),
-      restic: () =>
+      notes: async () => new DataNotes(await this.#locate()),
+      withRoom: async (work) =>
+        // There a copy has a size of its own, in a pool.
+        order.driver === "zfs" || order.driver === "lvm"
+          ? work(signal)
+          : whileRoomLasts(dirname((await this.#locate()).place), (full) => work(AbortSignal.any([signal, full]))),
+      restic: (own = signal) =>
         Restic.open({
           repository: order.policy.repository ?? { location: "" },
           secret: (reference) =>
             secretOf({ dataDir: p.folder.path, fetchSecrets: p.fetchSecrets, tenant: order.tenant, signal }, reference),
           runFolder: makeRunFolder(this.#place),
           cacheFolder: join(p.folder.path, "restic-cache"),
-          signal,
+          signal: own,
           onLocked: () => this.#say({ step: "waiting for another user's lock on the repository" }),
         }),
       writer: () => this.#writer,
-      say: (progress) => this.#say(progress),
+      say: (progress) => {
+        if ((progress.doneBytes ?? 0) > doneBytes) late.refresh();
+        doneBytes = Math.max(doneBytes, progress.doneBytes ?? 0);
+        this.#say(progress);
+      },
       oweHook: (owesHook) => this.#save({ owesHook }),
       restartOnWriter: () => {
         const look = (): void => (this.#writer === undefined ? undefined : restart.abort(writerStarted));

@@ -1,6 +1,7 @@
 /** What the steps of one job are given. */
 import type { Outcome, Progress } from "@aether/core/volume-job/shapes";
 import type { JobOrder } from "@aether/core/volume-job/view";
+import type { DataNotes } from "../runtime/disks/data-notes.ts";
 import type { Launcher } from "../runtime/launcher.ts";
 import type { DiskDriver, ExecRequest, Execution, Task } from "../runtime/runtime.ts";
 import type { Restic } from "./restic.ts";
@@ -21,7 +22,11 @@ export interface Job extends Instances {
   /** Steps add what they have made, so that a later fault does not hide it. */
   readonly outcome: { -readonly [K in keyof Outcome]: Outcome[K] };
   readonly driver: () => Promise<DiskDriver>;
-  readonly restic: () => Promise<Restic>;
+  /** `signal` ends its commands too. */
+  readonly restic: (signal?: AbortSignal) => Promise<Restic>;
+  readonly notes: () => Promise<DataNotes>;
+  /** For work that writes a copy beside the volume. The signal is the job's, and also aborts when the disk runs short. */
+  readonly withRoom: (work: (signal: AbortSignal) => Promise<void>) => Promise<void>;
   /** The task that has the volume. */
   readonly writer: () => Task | undefined;
   readonly say: (progress: Progress) => void;

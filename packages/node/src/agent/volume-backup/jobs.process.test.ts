@@ -11,6 +11,9 @@ import { templateOf } from "@aether/core/workload-spec/testing/specs";
 import * as Schema from "effect/Schema";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { AgentFolder } from "../folder.ts";
+import { attachVolumes } from "../resources/volumes.ts";
+import { assignmentOf } from "../runtime/testing/task.ts";
+import { emptyView } from "../view.ts";
 import type { AgentDisk } from "../host.ts";
 import { claimEpoch } from "../runtime/disks/epoch-mark.ts";
 import { folderDriver } from "../runtime/disks/folder.ts";
@@ -122,6 +125,15 @@ class Node {
 
   run = (...order: Parameters<Node["begin"]>): Promise<Outcome> => this.begin(...order).then(() => this.end());
   backup = (changes: Partial<JobOrder> = {}): Promise<Outcome> => this.run({ kind: "backup" }, changes);
+
+  /** As the first start of an instance after the volume was lost. */
+  async beginEmpty(tenant: string | null = null): Promise<void> {
+    fs.rmSync(this.data, { recursive: true });
+    const sources = { node: "a1", dataDir: this.folder, runtimes: { driver: async () => this.driver }, view: () => emptyView };
+    const volumes = [{ name: "data", path: "data", sizeBytes: 1, driver: "folder" }] as const;
+    await attachVolumes(sources, assignmentOf({ volumes }, { workload: "db", generation: 1, index: 5, tenant }));
+    this.write("initialised");
+  }
 
   restore(backup: Outcome, changes: Partial<JobOrder> = {}): Promise<Outcome> {
     this.isRunning = false;
@@ -269,6 +281,44 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
       `exec unshare --mount sh -c '[ $1 != restore ] || mount -t tmpfs -o size=8k none "$4"; exec "$0" "$@"' $restic "$@"`,
     );
     expect([(await node.restore(backup)).fault, node.read()]).toEqual([expect.stringContaining("a disk is full"), "second"]);
+  });
+
+  it("the schedule backs up no volume that began empty over an earlier one's backups, until a person has chosen", async () => {
+    const node = new Node();
+    const scheduled = () => node.backup({ scheduled: true });
+    await node.beginEmpty();
+    node.write("good");
+    const good = await scheduled();
+    await node.beginEmpty();
+    expect(await scheduled()).toMatchObject({
+      fault: expect.stringContaining("began empty"),
+      backups: [{ id: good.backup?.id }],
+    });
+    expect([await node.restore(good), node.read(), (await scheduled()).fault, node.count()]).toEqual([{}, "good", undefined, 2]);
+    await node.beginEmpty();
+    await node.backup();
+    expect([(await scheduled()).fault, node.count()]).toEqual([undefined, 4]);
+    await node.beginEmpty("shop");
+    expect((await node.restore(good)).fault).toContain("of another owner");
+  });
+
+  it("a snapshot, a rollback and a restore give way before the disk is full, and leave nothing", async () => {
+    const node = new Node();
+    const [backup, low] = [await node.backup(), join(node.folder, "low")];
+    node.isRunning = false;
+    await node.run({ kind: "snapshot", name: "one" });
+    node.write("second");
+    // The disk runs short while restic writes.
+    node.wrapRestic(`[ $1 != restore ] || { touch '${low}'; exec sleep 600; }; exec $restic "$@"`);
+    const stat = `#!/bin/sh\nif [ $1 = -f ] && [ -e '${low}' ]; then echo 99 1000 4096; else exec ${pathOf("stat")} "$@"; fi`;
+    fs.writeFileSync(join(node.folder, "stat"), stat, { mode: 0o755 });
+    const faults = [
+      await node.restore(backup),
+      await node.run({ kind: "snapshot", name: "two" }),
+      await node.run({ kind: "rollback", name: "one" }, { swap: { generation: 1, index: 5 } }),
+    ];
+    for (const { fault } of faults) expect(fault).toMatch(/^the copy would leave less than 400/);
+    expect([node.read(), faults[1]?.snapshots, fs.existsSync(`${node.data}@scratch`)]).toEqual(["second", ["one"], false]);
   });
 
   it("an empty volume comes back empty, with its mode", async () => {

@@ -2,15 +2,12 @@
 import { backupsListedMax, othersMax, volumeIdPattern } from "@aether/core/volume-job/limits";
 import { hostOf, type Job } from "./job.ts";
 import { consistencyOf, type Stored } from "./restic-output.ts";
-import { lacksRepository } from "./restic.ts";
+import { lacksRepository, type Restic } from "./restic.ts";
 
 export async function list(job: Job, from: string): Promise<void> {
   const { tenant } = job.order;
   job.say({ step: "reading the repository" });
-  const all = await (await job.restic()).list().catch((error: unknown) => {
-    if (lacksRepository(error)) return [];
-    throw error;
-  });
+  const all = await listIfThere(await job.restic());
   job.outcome.backups = listed(all.filter(({ host }) => host === hostOf(from, tenant)));
   const volumes = all.flatMap(({ host }) => host.split("@", 1).filter((volume) => host === hostOf(volume, tenant)));
   job.outcome.others = [...new Set(volumes)]
@@ -33,7 +30,13 @@ export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
   job.outcome.backups = listed(await restic.list(...own));
 }
 
-const listed = (stored: readonly Stored[]) =>
+export const listIfThere = (restic: Restic, ...filter: readonly string[]): Promise<readonly Stored[]> =>
+  restic.list(...filter).catch((error: unknown) => {
+    if (lacksRepository(error)) return [];
+    throw error;
+  });
+
+export const listed = (stored: readonly Stored[]) =>
   stored
     .slice(-backupsListedMax)
     .map((each) => ({ id: each.id.slice(0, 8), at: each.at, bytes: null, consistency: consistencyOf(each) }));

@@ -1,6 +1,8 @@
 /** Restores a backup beside the volume and verifies it. The driver swaps it in when the leader has ordered that. */
 import { join } from "node:path";
+import { isShared } from "@aether/core/workload-spec/storage";
 import type { Disk } from "../runtime/disks/content.ts";
+import { refuseForeignData } from "../runtime/disks/data-notes.ts";
 import { runTool } from "../runtime/tool.ts";
 import { textIn } from "../telemetry/reading.ts";
 import { digHoles } from "./holes.ts";
@@ -11,13 +13,20 @@ import { lacksFlag, type Call, type Restic } from "./restic.ts";
 type Source = Pick<Stored, "id" | "tags">;
 
 export async function restore(job: Job, from: string, backup: string): Promise<void> {
-  const { volume, sizeBytes, machine, root } = job.order;
-  const [driver, restic] = [await job.driver(), await job.restic()];
-  const source = root === undefined ? await lookUp(job, restic, from, backup) : { id: backup, tags: new Map([["root", root]]) };
+  const { volume, sizeBytes, machine, root, tenant, node, location } = job.order;
+  const [driver, notes] = [await job.driver(), await job.notes()];
+  // If the swap failed, the volume would start with that data.
+  if (await driver.has(volume)) await refuseForeignData(notes, volume, tenant, false);
+  const source =
+    root === undefined ? await lookUp(job, await job.restic(), from, backup) : { id: backup, tags: new Map([["root", root]]) };
   await driver.replace(volume, sizeBytes, machine ? "device" : "folder", async (stage) => {
-    await download(job, restic, source, stage);
+    await job.withRoom(async (signal) => download({ ...job, signal }, await job.restic(signal), source, stage));
+    // Before the former holder hears of the swap, and would set this data aside.
+    if (location !== undefined && !isShared(job.order.driver)) await notes.add("node", node);
     await job.awaitSwap();
+    await notes.set("tenant", tenant ?? "");
   });
+  await notes.set("began", null);
 }
 
 async function lookUp(job: Job, restic: Restic, from: string, backup: string): Promise<Source> {

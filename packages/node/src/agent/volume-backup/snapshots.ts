@@ -19,14 +19,15 @@ export async function takeSnapshot(job: Job, name: string): Promise<Consistency>
   await driver.deleteSnapshot(volume, name);
   await betweenHooks(job, async () => {
     job.say({ step: "taking a snapshot" });
-    await driver.takeSnapshot(volume, name, async (copy) => {
+    await driver.takeSnapshot(volume, name, async (work) => {
       const task = job.writer();
+      const copy = (over: AbortSignal) => job.withRoom((signal) => work(AbortSignal.any([over, signal])));
       if (task === undefined) return copy(job.signal).finally(job.restartOnWriter()).then(job.refuseIfMoved);
       const writer = job.launcher.locate(task);
       if (writer.pid === undefined) throw new Error("the instance is starting or restarting, so it cannot be frozen; try again");
       consistency = "frozen";
       await whilePaused(writer, policy.maxPauseMs, (over) =>
-        copy(AbortSignal.any([over, job.signal])).catch((error: unknown) => {
+        copy(over).catch((error: unknown) => {
           throw over.aborted ? over.reason : error;
         }),
       );
@@ -39,7 +40,7 @@ export async function rollBack(job: Job, name: string): Promise<void> {
   const [driver, { volume }] = [await job.driver(), job.order];
   if (!(await driver.listSnapshots(volume)).some((each) => each.name === name)) throw noSnapshot(volume, name);
   await job.awaitSwap();
-  await driver.rollBack(volume, name);
+  await driver.rollBack(volume, name, job.withRoom);
 }
 
 /** "20261225-183000-5f3a", in UTC. */

@@ -25,12 +25,12 @@ export interface VolumeContent {
   takeSnapshot(id: string, name: string, hold?: Hold): Promise<void>;
   /** The oldest first. */
   listSnapshots(id: string): Promise<readonly Snapshot[]>;
-  /** One reader at a time. */
-  openSnapshot(id: string, name: string): Promise<OpenSnapshot>;
+  /** One reader at a time. A driver that has to copy does so inside `hold`. */
+  openSnapshot(id: string, name: string, hold?: Hold): Promise<OpenSnapshot>;
   /** Also one that is not there, or that a crash has left open. */
   deleteSnapshot(id: string, name: string): Promise<void>;
-  /** Like `replace`, with a snapshot's content. */
-  rollBack(id: string, name: string): Promise<void>;
+  /** Like `replace`, with a snapshot's content. A driver that copies files does so inside `hold`. */
+  rollBack(id: string, name: string, hold?: Hold): Promise<void>;
   /**
    * No task may run with the volume, which is made if it is not there. `fill` writes the new content into an empty stage of this type;
    * a driver without devices gives a folder. After a failure or crash the volume is wholly old or wholly new. All snapshots stay.

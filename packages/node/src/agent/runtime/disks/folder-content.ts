@@ -55,9 +55,9 @@ export abstract class FolderContent implements VolumeContent {
     await clearScratch(place);
   }
 
-  async rollBack(id: string, name: string): Promise<void> {
+  async rollBack(id: string, name: string, hold: Hold = (work) => work()): Promise<void> {
     const { path } = await this.openSnapshot(id, name);
-    await replaceFolder(await this.locate(id), (draft) => copyTree(path, draft));
+    await replaceFolder(await this.locate(id), (draft) => hold((over) => copyTree(path, draft, over)));
   }
 
   async replace(id: string, _sizeBytes: number, _type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {

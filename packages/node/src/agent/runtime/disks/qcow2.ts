@@ -4,7 +4,7 @@ import { textIn } from "../../telemetry/reading.ts";
 import type { Disk, DiskDriver } from "../runtime.ts";
 import { obstacleOf, runTool, ToolError } from "../tool.ts";
 import { askMonitor } from "../vm/qmp.ts";
-import { checkedName, hasSnapshot, noData, noSnapshot, slow, type OpenSnapshot, type Snapshot } from "./content.ts";
+import { checkedName, hasSnapshot, noData, noSnapshot, slow, type Hold, type OpenSnapshot, type Snapshot } from "./content.ts";
 import { isFile, makeFolder, move, removeFolder, withScratch } from "./folder-content.ts";
 import { wholeMiB } from "./shape.ts";
 
@@ -68,11 +68,11 @@ export class Qcow2Driver implements DiskDriver {
   }
 
   /** As a sparse raw file, like a machine's disk in a folder. A running machine does not write to a snapshot's clusters. */
-  async openSnapshot(id: string, name: string): Promise<OpenSnapshot> {
+  async openSnapshot(id: string, name: string, hold: Hold = (work) => work()): Promise<OpenSnapshot> {
     const [folder, path] = [await this.#folderOf(id), readingIn(await this.#folderOf(id), checkedName(name))];
     if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
     await makeFolder(path);
-    await extract(folder, name, join(path, "disk.raw"));
+    await hold((over) => extract(folder, name, join(path, "disk.raw"), over));
     return { type: "folder", path, close: () => removeFolder(path) };
   }
 
@@ -83,10 +83,10 @@ export class Qcow2Driver implements DiskDriver {
   }
 
   /** `qemu-img snapshot -a` is not atomic, so the snapshot is restored like a backup. */
-  async rollBack(id: string, name: string): Promise<void> {
+  async rollBack(id: string, name: string, hold: Hold = (work) => work()): Promise<void> {
     if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
     const folder = await this.#folderOf(id);
-    await this.replace(id, 0, "folder", ({ path }) => extract(folder, name, join(path, "disk.raw")));
+    await this.replace(id, 0, "folder", ({ path }) => hold((over) => extract(folder, name, join(path, "disk.raw"), over)));
   }
 
   async replace(id: string, sizeBytes: number, _type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
@@ -127,8 +127,9 @@ export async function growImage(image: string, bytes: number): Promise<void> {
   if ((await infoOf(image))["virtual-size"] < bytes) await qemuImg("resize", "-f", "qcow2", image, String(wholeMiB(bytes)));
 }
 
-async function extract(folder: string, name: string, raw: string): Promise<void> {
-  await qemuImg("convert", "-U", "-f", "qcow2", "-l", `snapshot.name=${prefix}${name}`, "-O", "raw", imageIn(folder), raw);
+async function extract(folder: string, name: string, raw: string, signal?: AbortSignal): Promise<void> {
+  const words = ["convert", "-U", "-f", "qcow2", "-l", `snapshot.name=${prefix}${name}`, "-O", "raw", imageIn(folder), raw];
+  await runTool("qemu-img", words, { ...slow, ...(signal && { signal }) });
 }
 
 /** QEMU locks the image while the machine runs. Then it is asked to do it. */

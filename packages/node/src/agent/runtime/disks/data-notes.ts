@@ -1,0 +1,46 @@
+/** Whose a volume's data is, and how it began: empty files beside its epoch mark, so every release deletes them with it. */
+import { join } from "node:path";
+import { markFolder, type MarkFiles } from "./epoch-mark.ts";
+
+/** `tenant`: "" for none. `node`: who writes at a `location`. `began`: "empty" until the first backup or restore. */
+type Key = "tenant" | "node" | "began";
+
+export class DataNotes {
+  readonly #folder: string;
+  readonly #files: MarkFiles;
+
+  /** `place` is the volume's folder, or where that would be. */
+  constructor({ place, files }: { readonly place: string; readonly files: MarkFiles }) {
+    [this.#folder, this.#files] = [markFolder(place), files];
+  }
+
+  async values(key: Key): Promise<readonly string[]> {
+    return (await this.#files.names(this.#folder)).flatMap((name) =>
+      name.startsWith(`${key}=`) ? name.slice(key.length + 1) : [],
+    );
+  }
+
+  add = (key: Key, value: string): Promise<void> => this.#files.create(this.fileOf(key, value));
+
+  /** Null removes the note. One that is right already needs no room on the disk. */
+  async set(key: Key, value: string | null): Promise<void> {
+    const values = await this.values(key);
+    if (value !== null && !values.includes(value)) await this.add(key, value);
+    for (const old of values) if (old !== value) await this.#files.remove(this.fileOf(key, old));
+  }
+
+  fileOf = (key: Key, value: string): string => join(this.#folder, `${key}=${value}`);
+}
+
+/**
+ * For data that is there. A node that left or was fenced cannot delete its volumes, and their ids become free for any tenant.
+ * `needsNote`: data without a note is refused too. The message does not name the other tenant, because this one reads it.
+ */
+export async function refuseForeignData(notes: DataNotes, id: string, tenant: string | null, needsNote: boolean): Promise<void> {
+  const [owners, own] = [await notes.values("tenant"), tenant ?? ""];
+  if (owners.includes(own) || (owners.length === 0 && !needsNote)) return;
+  throw new Error(
+    `an earlier volume ${id} of another owner has left its data; give this one another name, ` +
+      `or have an operator delete that data, or hand it over by making the file ${notes.fileOf("tenant", own)}`,
+  );
+}
