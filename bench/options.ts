@@ -138,4 +138,5 @@ export const separate: Readonly<Record<string, string>> = {
   hosts: "./hosts.ts",
   upgrade: "./upgrade.ts",
   driver: "./raft-driver.ts",
+  leases: "./leases.ts",
 };

@@ -6,12 +6,13 @@ import { idlePorts } from "../testing/test-agent.ts";
 import type { AgentIdentity, AgentPorts, DialEvents } from "./ports.ts";
 import { Uplink } from "./uplink.ts";
 
-const [fleet, handshakeMs, electionMs] = [5_000, 4.3, 2_000];
+const [fleet, electionMs] = [5_000, 2_000];
 const clock = { now: () => Date.now(), after: (ms: number, f: () => void) => clearTimeout.bind(null, setTimeout(f, ms)) };
 
 class Member {
   state: "up" | "killed" | "hung" = "up";
   leaderFrom = 0;
+  handshakeMs = 4.3;
   readonly #sessions = new Set<DialEvents>();
   readonly #beats = new Map<DialEvents, number>();
   #busyUntil = 0;
@@ -33,7 +34,7 @@ class Member {
       events.onOpen("home");
     };
     if (this.state === "killed") at(0, () => events.onClose("nothing listens there"));
-    if (this.state === "up") at((this.#busyUntil = Math.max(this.#busyUntil, clock.now()) + handshakeMs), open);
+    if (this.state === "up") at((this.#busyUntil = Math.max(this.#busyUntil, clock.now()) + this.handshakeMs), open);
     const view = { t: "view", epoch: { generation: 1, index: 1 }, level: 6, whole: true, things: {}, removed: [], refused: {} };
     return {
       send: (text) => {
@@ -90,6 +91,15 @@ afterEach(() => void vi.useRealTimers());
 
 it("no lease lapses when the leader is killed", { timeout: 60_000 }, () => {
   const kill = (leader: Member): void => {
+    leader.state = "killed";
+    leader.cut();
+  };
+  expect(lapses(kill)).toEqual([0, 0]);
+});
+
+it("nor when the others greet only 170 agents a second between them", { timeout: 60_000 }, () => {
+  const kill = (leader: Member, followers: readonly Member[]): void => {
+    for (const follower of followers) follower.handshakeMs = 12;
     leader.state = "killed";
     leader.cut();
   };

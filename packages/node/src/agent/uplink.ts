@@ -7,7 +7,7 @@ import {
   type Link,
   type MemberFrame,
 } from "@aether/core/agent-protocol/frames";
-import { confirmMs } from "@aether/core/agent-protocol/times";
+import { beatMs as usualBeatMs, confirmMs } from "@aether/core/agent-protocol/times";
 import type { AgentIdentity, AgentPorts } from "./ports.ts";
 
 export interface UplinkOwner {
@@ -38,6 +38,8 @@ export class Uplink {
   /** Several only while none of them is open. */
   #links: readonly Link[] = [];
   #leaseUntil = 0;
+  /** When the heartbeat that gave the lease was sent. */
+  #leasedAt = -Infinity;
   #giveWayMs = 0;
   #address = "";
   /** Addresses that failed in this round, and how many whole rounds have. */
@@ -84,10 +86,14 @@ export class Uplink {
     );
   }
 
-  /** Members greet only some hundred agents a second. Those whose work ends with the lease go first, as far as this lease allows. */
+  /**
+   * Members greet only some hundred agents a second. Those whose work ends with the lease go first, and the others in the order in which
+   * their leases end. If all of these waited alike, the members would idle meanwhile, and then greet them in random order.
+   */
   #waitForOthersMs(): number {
     if (this.#owner.needsLease?.() !== false) return 0;
-    return Math.max(0, Math.min(this.#giveWayMs, this.#leaseUntil - this.#p.clock.now() - connectMs));
+    const freshness = 1 - (this.#p.clock.now() - this.#leasedAt) / usualBeatMs;
+    return Math.max(0, freshness) * this.#giveWayMs;
   }
 
   #dial(): void {
@@ -158,7 +164,7 @@ export class Uplink {
     // Agents that came at once must not stay in step.
     const nextAt = sentAt + (n === 1 ? this.#p.random() : 1) * beatMs;
     this.#after(Math.max(0, nextAt - this.#p.clock.now()), () => this.#sendBeat());
-    if (lease) this.#leaseUntil = sentAt + leaseMs;
+    if (lease) [this.#leasedAt, this.#leaseUntil] = [sentAt, sentAt + leaseMs];
     this.#owner.onConfirmed(this.#leaseUntil, horizon);
   }
 
