@@ -22,6 +22,7 @@ export const run = boxCommand(async (box, call, shell) => {
     cause: shown.fault,
     duty: shown.duty && dutyWord(shown.duty),
     running: status && `${status.workloads} ${status.workloads === 1 ? "workload" : "workloads"}`,
+    warning: status?.warnings?.map(({ name, why }) => `${name}: ${why}`).join("; ") ?? null,
     view: shown.epoch && `generation ${shown.epoch.generation}, index ${shown.epoch.index}`,
     cluster: shown.clusterId,
     process: status === null ? (pid?.toString() ?? null) : `${status.pid}, version ${status.version}`,

@@ -30,11 +30,17 @@ export const run: Run = (call, shell) => {
   );
 };
 
-export function renderDrill({ stops, schedules, goesOn }: QuorumDrill): string {
-  const some = schedules.length > 5 ? [...schedules.slice(0, 5), "…"] : schedules;
+const some = (names: readonly string[]): string => (names.length > 5 ? [...names.slice(0, 5), "…"] : names).join(", ");
+
+export function renderDrill({ stops, schedules, needSecrets, goesOn }: QuorumDrill): string {
   return [
     stops.length === 0 ? "without members nothing would stop" : renderTable(columns, stops, true, Infinity),
     `${counted(goesOn.instances, "instance")} and ${counted(goesOn.entrances, "entrance")} would go on`,
-    ...(some.length === 0 ? [] : [`no scheduled run would begin of: ${some.join(", ")}`]),
+    ...(schedules.length === 0 ? [] : [`no scheduled run would begin of: ${some(schedules)}`]),
+    ...(needSecrets.length === 0
+      ? []
+      : [
+          `secrets are kept off the disk, so after a reboot these would wait for a member (unless stay = true): ${some(needSecrets)}`,
+        ]),
   ].join("\n");
 }

@@ -13,6 +13,10 @@ export const staleNote = "note: stale: there is no quorum, so this is what one m
 /** A refusal takes 5 s, so the reads that follow one do not ask for a quorum. */
 const againMs = 30_000;
 
+/** A member that has restarted alone is `not_ready`, and its hint says whether it serves stale reads. */
+const lacksQuorum = ({ reason, hint }: Failure): boolean =>
+  reason === "no_leader" || reason === "deadline" || (reason === "not_ready" && hint.includes("?consistency=stale"));
+
 export function withStaleReads(api: Api, shell: Pick<Shell, "err">): StaleReads {
   let refusedAt: number | null = null;
   const read = async <A>(path: string, get: (path: string) => Promise<A>): Promise<A> => {
@@ -22,7 +26,7 @@ export function withStaleReads(api: Api, shell: Pick<Shell, "err">): StaleReads 
         refusedAt = null;
         return answer;
       } catch (error) {
-        if (!(error instanceof Failure) || (error.reason !== "no_leader" && error.reason !== "deadline")) throw error;
+        if (!(error instanceof Failure) || !lacksQuorum(error)) throw error;
         if (refusedAt === null) shell.err(staleNote);
         refusedAt = performance.now();
       }

@@ -1,18 +1,17 @@
 /** docs/without-members.md on a real cluster: two members die under a client, then the third. The rest lives through day 8. */
-import { spawn, spawnSync } from "node:child_process";
-import { readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { globSync, rmSync, writeFileSync } from "node:fs";
 import { request as requestSecurely } from "node:https";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, it } from "vitest";
-import { awaitEnd, signalProcess, startOf } from "@aether/cloud/local/process-table";
-import { writeRecord } from "@aether/cloud/local/registry";
 import type { EntranceShown } from "@aether/core/entrance/routes";
 import { ProxyFolder } from "@aether/node/agent/entrance/proxy-folder";
 import { get } from "@aether/node/agent/entrance/testing/instance";
+import { runPath } from "@aether/node/agent/runtime/launcher";
 import { signalGroup } from "@aether/node/agent/runtime/processes";
 import { textIn } from "@aether/node/agent/telemetry/reading";
-import { canShift, fakeTime } from "@aether/node/testing/fake-time";
+import { ShiftedClock } from "../testing/shifted-clock.ts";
 import { Site } from "./testing/site.ts";
 
 const site = new Site(200);
@@ -20,8 +19,7 @@ const { operator } = site;
 const patiently = { timeout: 90_000, interval: 200 };
 const host = "till.test";
 const inFolder = (name: string): string => join(operator.folder, name);
-const clock = inFolder("clock");
-const shiftable = canShift ? { ...fakeTime, FAKETIME_TIMESTAMP_FILE: clock, FAKETIME_CACHE_DURATION: "1" } : {};
+const clock = new ShiftedClock(operator);
 const dataOf = (node: string): string => join(operator.clusterFolder, "agents", node, "data");
 
 const program = `import { existsSync } from "node:fs";
@@ -52,25 +50,6 @@ routes = [{ host = "${host}", tls = "cluster" }]
 
 afterAll(() => site.stop());
 
-/** Kills a daemon, and starts the same command with the time of the file `clock`. */
-async function restart(registry: "instances" | "agent-instances", name: string, meanwhile?: () => Promise<void>) {
-  const record = operator.instances(registry).find((one) => one.name === name);
-  if (!record?.process) throw new Error(`${name} does not run`);
-  const proc = `/proc/${record.process.pid}`;
-  const wordsIn = (file: string): string[] => readFileSync(join(proc, file), "utf8").split("\0").filter(Boolean);
-  const [[command = "", ...args], cwd] = [wordsIn("cmdline"), readlinkSync(join(proc, "cwd"))];
-  const env = Object.fromEntries(wordsIn("environ").map((line) => line.split(/=(.*)/s, 2))) as Record<string, string>;
-  // Otherwise a member's agent would end with it.
-  await writeRecord(join(operator.clusterFolder, registry), { ...record, power: "off" });
-  signalProcess(record.process, "SIGKILL");
-  await awaitEnd(record.process, 30_000);
-  await meanwhile?.();
-  const child = spawn(command, args, { cwd, env: { ...env, ...shiftable }, detached: true, stdio: "ignore" });
-  child.unref();
-  const { pid = 0 } = child;
-  await writeRecord(join(operator.clusterFolder, registry), { ...record, process: { pid, start: startOf(pid) ?? "ended" } });
-}
-
 const visit = (port: number, path = "/") => get({ port, path, headers: { host } }).then(({ body }) => body, String);
 
 /** Which instances answer at an entrance. */
@@ -94,16 +73,32 @@ async function underClient(act: () => Promise<void>): Promise<readonly string[]>
   return lost;
 }
 
+const asOncall = (...words: string[]) => operator.begin(words, { AETHER_HOME: inFolder("oncall") }).ended;
+
+async function expectStaleService(): Promise<void> {
+  const listed = () => operator.json("workload", "list").catch(String);
+  await expect.poll(listed, patiently).toMatchObject({ stale: true, workloads: [{ name: "till-r1", ready: 3 }] });
+  const logged = async () => (await operator.run("logs", "till", "-o", "json")).stdout.match(/"line":"open","stale":true/g);
+  const [health, revoked] = await Promise.all([operator.json("health"), asOncall("exec", "till", "--", "true")]);
+  await expect.poll(logged, patiently).toHaveLength(3);
+  expect(health).toMatchObject({ status: "down", stale: true });
+  expect(revoked).toMatchObject({ code: 1, stderr: expect.stringContaining("revoked") as string });
+  expect(await operator.run("exec", "till", "--", "sh", "-c", 'echo "$WORD"; exit 7')).toMatchObject({
+    code: 7,
+    stdout: "sesame\n",
+    stderr: expect.stringContaining("note: stale") as string,
+  });
+}
+
 it("services outlive two members, and then all three", { timeout: 500_000 }, async () => {
   await site.form();
-  writeFileSync(clock, "+0");
-  await restart("instances", "n3");
+  clock.set("+0");
+  await clock.restart("instances", "n3");
   writeFileSync(inFolder("till.mjs"), program);
   writeFileSync(inFolder("till.toml"), blueprint);
   writeFileSync(inFolder("word"), "sesame");
   await operator.json("secret", "set", "word", `@${inFolder("word")}`);
   await operator.json("deploy", inFolder("till.toml"));
-  const asOncall = (...words: string[]) => operator.begin(words, { AETHER_HOME: inFolder("oncall") }).ended;
   await operator.json("operator", "add", "oncall", "--file", inFolder("oncall.pem"));
   expect((await asOncall("context", "import", inFolder("oncall.pem"))).code).toBe(0);
   await operator.json("operator", "revoke", "oncall");
@@ -123,27 +118,26 @@ it("services outlive two members, and then all three", { timeout: 500_000 }, asy
   const lost = await underClient(async () => {
     for (const name of ["n1", "n2"]) await operator.killMember(name);
     // Agents' certificates last 7 days.
-    writeFileSync(clock, "+8d");
-    await restart("agent-instances", "n1");
-    const listed = () => operator.json("workload", "list").catch(String);
-    await expect.poll(listed, patiently).toMatchObject({ stale: true, workloads: [{ name: "till-r1", ready: 3 }] });
-    const logged = async () => (await operator.run("logs", "till", "-o", "json")).stdout.match(/"line":"open","stale":true/g);
-    const [health, revoked] = await Promise.all([operator.json("health"), asOncall("exec", "till", "--", "true")]);
-    await expect.poll(logged, patiently).toHaveLength(3);
-    expect(health).toMatchObject({ status: "down", stale: true });
-    expect(revoked).toMatchObject({ code: 1, stderr: expect.stringContaining("revoked") as string });
-    expect(await operator.run("exec", "till", "--", "sh", "-c", 'echo "$WORD"; exit 7')).toMatchObject({
-      code: 7,
-      stdout: "sesame\n",
-      stderr: expect.stringContaining("note: stale") as string,
-    });
-    await operator.killMember("n3");
-    await expect.poll(everyAnswer, patiently).toEqual(answersOf(0, 1, 2));
+    clock.set("+8d");
+    await clock.restart("agent-instances", "n1");
+    await expectStaleService();
+    // The last member restarts too, and nobody can confirm its disk.
+    await clock.restart("instances", "n3");
+    await expectStaleService();
   });
   expect(lost).toEqual([]);
 
+  // A boot ends the instance, and the copy of its secrets.
+  const [task = ""] = globSync(join(dataOf("*"), "tasks", "till-r1.0.*"));
+  await clock.restart("agent-instances", basename(join(task, "../../..")), async () => {
+    signalGroup(site.processOf("till-r1.0"), "SIGKILL");
+    rmSync(join(runPath({ folder: task }), "sealed"));
+  });
+  await expect.poll(everyAnswer, patiently).toEqual(answersOf(0, 1, 2));
+  expect(await underClient(() => operator.killMember("n3").then(() => sleep(2_000)))).toEqual([]);
+
   // Two nodes lose their agent, and their proxy with all that it has in memory. The third loses its proxy's process.
-  for (const node of ["n1", "n2"]) await restart("agent-instances", node, () => new ProxyFolder(dataOf(node)).clear());
+  for (const node of ["n1", "n2"]) await clock.restart("agent-instances", node, () => new ProxyFolder(dataOf(node)).clear());
   signalGroup(site.proxyOf("n3"), "SIGKILL");
   await expect.poll(secureAnswers, patiently).toEqual([200, 200, 200]);
   for (const slot of [0, 1, 2]) signalGroup(site.processOf(`till-r1.${slot}`), "SIGKILL");

@@ -9,6 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { BackupTaken } from "../context/api.ts";
 import { makeTestBundle } from "../testing/releases.ts";
+import { ShiftedClock } from "../testing/shifted-clock.ts";
 import { canRunGuestbook } from "./testing/guestbook.ts";
 import { Journey } from "./testing/journey.ts";
 import { Visitor, type Visit } from "./testing/visitor.ts";
@@ -217,6 +218,22 @@ function failures(): void {
     await expect.poll(apiSlots, patiently).toEqual(["0", "1"]);
     await untilAll(isSigned("second"));
     await forgiveOutage();
+  });
+
+  step("on day 7 without members the same holds, with every agent's certificate expired", async () => {
+    const clock = new ShiftedClock(journey.operator);
+    clock.set("+7d");
+    for (const node of ["n1", "n2", "n3"]) await clock.restart("agent-instances", node);
+    await nextVisits(30);
+    expect(visitor.lost).toEqual([]);
+    journey.killProxy(home);
+    journey.killInstances("api");
+    await forgiveOutage();
+    await expect.poll(apiSlots, patiently).toEqual(["0", "1"]);
+    await untilAll(isSigned("second"));
+    await forgiveOutage();
+    // The members come back with the real date.
+    clock.set("+0");
     await journey.aether("cluster start");
   });
 

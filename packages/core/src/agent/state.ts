@@ -37,6 +37,8 @@ export interface AgentRow {
   readonly report: { readonly stamp: Stamp; readonly state: Report } | null;
   /** While another boot or box may still hold the lease of this name: index of the entry with which it lost the name. */
   readonly handover: number | null;
+  /** The last IP addresses that workloads of this name answered at, each with the entry from which they no longer do. Level 6. */
+  readonly formerHosts?: readonly { readonly host: string; readonly index: number }[];
 }
 
 export type Standing = "expected" | "active" | "revoked" | "left";
@@ -87,27 +89,29 @@ function routingKeys(row: AgentRow): readonly string[] {
   return row.report !== null && row.report.state.level < portHoldsLevel ? ["no-port-holds"] : [];
 }
 
-export const agents: Table<AgentRow, "standing" | "contact" | "silent" | "generation" | "managed" | "bay" | "has" | "promoted"> =
-  {
-    name: "agent",
-    indexes: {
-      standing: (row) => [standingOf(row)],
-      contact: ifActive((row) => row.contact),
-      silent: (row) => (isJudged(row) && (row.contact === "suspected" || row.contact === "lost") ? [row.contact] : []),
-      generation: ifActive((row) => String(reportedIn(row))),
-      managed: managedKeys,
-      bay: ({ profile: { labels } }) =>
-        labels["chassis"] === undefined ? [] : [`${labels["chassis"]}/${Number(labels["slot"])}`],
-      promoted: (row) =>
-        standingOf(row) === "active" ? [...new Set(row.report?.state.promotions?.map(({ volume }) => volume))] : [],
-      has: (row) => [
-        ...(row.evacuating ? ["evacuation"] : []),
-        ...(!row.vacated && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),
-        ...routingKeys(row),
-      ],
-    },
-    due: dueOf,
-  };
+export const agents: Table<
+  AgentRow,
+  "standing" | "contact" | "silent" | "generation" | "managed" | "bay" | "has" | "promoted" | "host"
+> = {
+  name: "agent",
+  indexes: {
+    standing: (row) => [standingOf(row)],
+    contact: ifActive((row) => row.contact),
+    silent: (row) => (isJudged(row) && (row.contact === "suspected" || row.contact === "lost") ? [row.contact] : []),
+    generation: ifActive((row) => String(reportedIn(row))),
+    managed: managedKeys,
+    bay: ({ profile: { labels } }) => (labels["chassis"] === undefined ? [] : [`${labels["chassis"]}/${Number(labels["slot"])}`]),
+    host: ({ report, formerHosts = [] }) => [...new Set([report?.state.host ?? [], formerHosts.map(({ host }) => host)].flat())],
+    promoted: (row) =>
+      standingOf(row) === "active" ? [...new Set(row.report?.state.promotions?.map(({ volume }) => volume))] : [],
+    has: (row) => [
+      ...(row.evacuating ? ["evacuation"] : []),
+      ...(!row.vacated && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),
+      ...routingKeys(row),
+    ],
+  },
+  due: dueOf,
+};
 
 const restoredDuty = { "on-duty": "on-duty", drained: "draining", gone: "shutting-down" } as const;
 const contactAfter = { AgentSuspected: "suspected", AgentLost: "lost", AgentReturned: "reachable" } as const;
@@ -128,7 +132,8 @@ export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, contex
   switch (event.type) {
     case "AgentReported": {
       const handover = takesLease(row, event.stamp.boot) ? context.index : row.handover;
-      return { ...row, report: { stamp: event.stamp, state: event.state }, handover };
+      const moved = event.state.host === row.report?.state.host ? {} : givenUp(row, context.index);
+      return { ...row, ...moved, report: { stamp: event.stamp, state: event.state }, handover };
     }
     case "AgentHandedOver":
       return { ...row, handover: null };
@@ -172,6 +177,15 @@ const evacuated = ({ deadline: _deadline, ...row }: AgentRow): AgentRow => ({ ..
 export const takesLease = (row: AgentRow, boot: string | null): boolean =>
   row.report !== null && row.report.stamp.boot !== boot && row.contact !== "lost";
 
+const formerHostsMax = 4;
+
+/** Nothing for a row that has never had an address, so that events from before level 6 make the same rows. */
+function givenUp({ report, formerHosts }: AgentRow, index: number): Pick<AgentRow, "formerHosts"> {
+  const host = report?.state.host;
+  if (host === undefined) return formerHosts === undefined ? {} : { formerHosts };
+  return { formerHosts: [...(formerHosts ?? []).filter((one) => one.host !== host), { host, index }].slice(-formerHostsMax) };
+}
+
 const fresh = (before: AgentRow | undefined, { index, at }: EventContext): AgentRow => ({
   key: null,
   incarnation: index,
@@ -190,4 +204,5 @@ const fresh = (before: AgentRow | undefined, { index, at }: EventContext): Agent
   contactIndex: index,
   report: null,
   handover: before !== undefined && takesLease(before, null) ? index : (before?.handover ?? null),
+  ...(before && givenUp(before, before.left ? before.since.index : index)),
 });

@@ -9,6 +9,9 @@ import type { Stored, World } from "../kernel/world.ts";
 import { cutOffChooser, stopsWhenCutOff } from "../placement/cut-off.ts";
 import { isActive, placements, type PlacementRow } from "../placement/state.ts";
 import { poolOf } from "../pool/state.ts";
+import { storeFor } from "../secret-store/state.ts";
+import { sealedAt } from "../secret/state.ts";
+import { secretPathsOf } from "../workload-spec/secrets.ts";
 import { workloads, type WorkloadRow } from "../workload/state.ts";
 
 const Text = Schema.String;
@@ -23,6 +26,8 @@ export const QuorumDrill = named(
     stops: Schema.Array(Stop),
     /** Jobs whose due times would wait for a leader. */
     schedules: Schema.Array(Text),
+    /** Workloads whose secrets are kept off the disk. With no member left, an instance waits for one after its node's reboot. */
+    needSecrets: Schema.Array(Text),
     goesOn: Schema.Struct({ entrances: Count, instances: Count }),
   }),
 );
@@ -30,6 +35,7 @@ export type QuorumDrill = typeof QuorumDrill.Type;
 
 export function drillQuorum(world: World): QuorumDrill {
   const [stops, schedules, goesOn] = [new Array<Stop>(), new Array<string>(), { entrances: 0, instances: 0 }];
+  const needSecrets = new Set<string>();
   for (const { id: node, row } of world.all(entrances)) {
     if (row.closing) continue;
     const cause = tooOld(world, node) ?? portsNotHeld(world);
@@ -42,13 +48,25 @@ export function drillQuorum(world: World): QuorumDrill {
     for (const { row } of world.by(placements, "workload", workload.id)) {
       if (!isActive(row)) continue;
       const [name, { node }] = [`${row.workload}.${row.slot}`, row];
+      if (row.stay !== true && namesMembersSecret(world, workload.row)) needSecrets.add(workload.id);
       if (!stopsWhenCutOff(row)) goesOn.instances += 1;
       else stops.push({ kind: "instance", name, node, ...causeOf(world, workload, row, choose(node) === "run") });
     }
   }
   const keyOf = ({ kind, name }: Stop): string => `${kind} ${name}`;
-  return { stops: stops.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)), schedules: schedules.toSorted(), goesOn };
+  return {
+    stops: stops.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)),
+    schedules: schedules.toSorted(),
+    needSecrets: [...needSecrets].toSorted(),
+    goesOn,
+  };
 }
+
+/** Any other is a file of the node. */
+const namesMembersSecret = (world: World, { spec }: WorkloadRow): boolean =>
+  secretPathsOf(spec.template, spec.tenant ?? null).some(
+    (path) => (sealedAt(world, path) ?? storeFor(world, path)) !== undefined,
+  );
 
 function causeOf(world: World, { id, row: { spec } }: Stored<WorkloadRow>, { node }: PlacementRow, wouldRunOn: boolean): Cause {
   const restart = `aether workload restart ${id}`;

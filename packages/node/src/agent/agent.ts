@@ -128,6 +128,7 @@ export class Agent {
     const ofView = Object.fromEntries(Object.entries(states).filter(([thing]) => isInView(thing)));
     const isPartial = !this.orders.settled && !this.#receipts.isComplete(view.epoch.generation, Object.keys(ofView));
     const warnings = [...(this.#isShared() ? [sharedWarning] : []), ...(this.#p.warnings?.() ?? [])];
+    const host = this.#p.host?.();
     const own: Report = {
       version: this.#p.version,
       level: this.#p.level,
@@ -137,6 +138,7 @@ export class Agent {
       obeys: this.orders.carries ? null : (ownView(view, identity.name)?.since ?? null),
       ...(isPartial ? { partial: true } : {}),
       ...(watchdog && { watchdog }),
+      ...(this.#level >= 6 && host !== undefined && { host }),
       ...(this.#level >= 6 && warnings.length > 0 && { warnings }),
       ...(this.#level >= 6 && promotions.length > 0 && { promotions }),
     };

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { chmod, open, rm } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
+import type { AgentWarning } from "@aether/core/agent/events";
 import type { Duty } from "@aether/core/node/transitions";
 import type { Epoch } from "@aether/core/kernel/view";
 
@@ -22,6 +23,8 @@ export interface AgentStatus {
   readonly lease: boolean;
   /** Instances that run or are being started. */
   readonly workloads: number;
+  /** Those that hold now, if any. */
+  readonly warnings?: readonly AgentWarning[];
 }
 
 const socketName = "agent.sock";

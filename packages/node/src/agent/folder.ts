@@ -11,6 +11,7 @@ export const lockName = "agent.lock";
 export const addressesFile = "addresses.json";
 export const endpointsFile = "endpoints.json";
 export const heldPortsFile = "held-ports.json";
+export const machineFile = "machine.json";
 export const certificatesFile = "certificates.json";
 
 const format = 1;
@@ -58,7 +59,7 @@ export class AgentFolder {
   async keyForJoin(): Promise<{ readonly key: string; readonly isNew: boolean }> {
     const stored = await this.#key();
     const key = stored ?? makeKey();
-    for (const file of [files.view, endpointsFile, addressesFile, certificatesFile])
+    for (const file of [files.view, endpointsFile, addressesFile, certificatesFile, machineFile])
       await rm(join(this.path, file), { force: true });
     await this.#disk.writeDurably(join(this.path, files.key), key);
     return { key, isNew: stored === null };
@@ -66,7 +67,7 @@ export class AgentFolder {
 
   /** The identity goes last, so that a new one never meets the old key or view. */
   async clear(): Promise<void> {
-    for (const file of [files.view, endpointsFile, addressesFile, certificatesFile, files.key, files.identity])
+    for (const file of [files.view, endpointsFile, addressesFile, certificatesFile, machineFile, files.key, files.identity])
       await rm(join(this.path, file), { force: true });
   }
 

@@ -48,6 +48,9 @@ export interface NodeWorkOptions extends Pick<AgentPorts, "boot" | "clock" | "lo
   readonly artifacts: Pick<ArtifactCache, "fetch" | "keepOnly">;
   /** Without it the node has only its own files. */
   readonly fetchSecrets?: FetchSecrets;
+  readonly fetchStaleSecrets?: FetchSecrets;
+  /** The data folder was made on another machine. */
+  readonly isOtherMachine?: boolean;
   /** The IP address at which workloads answer. */
   readonly address: () => Promise<string>;
   readonly sensors: () => Pick<Telemetry, "temperatures" | "wear">;

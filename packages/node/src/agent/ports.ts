@@ -92,6 +92,8 @@ export interface AgentPorts {
   readonly onBroadcast?: (frame: Frame<"broadcast">) => void;
   /** With each confirmed heartbeat. Members of earlier releases send none. */
   readonly onHorizon?: (horizon: Horizon | undefined) => void;
+  /** The IP address at which its workloads answer, if other machines can reach it. */
+  readonly host?: () => string | undefined;
   /** Those that hold now. */
   readonly warnings?: () => readonly AgentWarning[];
   /** Without it the node runs nothing. */

@@ -16,14 +16,17 @@ import { serveControl, type AgentStatus, type ControlRequest } from "./control.t
 import { dialStream, makeDial } from "./dial.ts";
 import { WithEntrance } from "./entrance/with-entrance.ts";
 import type { AgentFolder } from "./folder.ts";
+import { machineIdentity } from "./hardware/inspect.ts";
 import { AgentFault, type AgentHost } from "./host.ts";
 import { joinCluster } from "./join-cluster.ts";
 import type { JoinSettings } from "./join-settings.ts";
 import type { JoinRefusal } from "./join.ts";
 import { isSignedBy } from "./keys.ts";
 import { answerLog } from "./log-topic.ts";
+import { checkMachine } from "./machine-check.ts";
 import { answerProbe } from "./names/probe.ts";
 import { NodeWork, type NodeWorkOptions } from "./node-work.ts";
+import { OwnHost } from "./own-host.ts";
 import type { AgentIdentity, AgentPorts, Ending, View } from "./ports.ts";
 import { addressTowards } from "./resources/addresses.ts";
 import { endWork } from "./resources/end-work.ts";
@@ -108,7 +111,8 @@ export class AgentProcess {
     // Without an id each start counts as a boot. That only delays the first lease.
     const bootId = this.#sampler.boot === "unknown" ? null : this.#sampler.boot;
     const boot = bootId ?? randomUUID();
-    const options = this.#workOptions(identity.name, key, boot, () => agent);
+    const isOtherMachine = await checkMachine(this.#folder, machineIdentity("/"), log);
+    const options = { ...this.#workOptions(identity.name, key, boot, () => agent), isOtherMachine };
     const [work] = await Promise.all([NodeWork.open(options), this.#sampler.start()]);
     if (signal.aborted) return work.close().then(() => "stopped");
     const ended = Promise.withResolvers<Outcome>();
@@ -116,6 +120,7 @@ export class AgentProcess {
     const dial = makeDial(key);
     const streams = new AgentStreams(work);
     const entrance = new WithEntrance(work, options);
+    const host = new OwnHost(options.address);
     let saving = Promise.resolve();
     const ports: AgentPorts = {
       version,
@@ -143,24 +148,17 @@ export class AgentProcess {
       ]),
       onBroadcast: (frame) => work.names.take(frame),
       onHorizon: (horizon) => work.ports.confirm(horizon),
+      host: () => host.current,
       warnings: () => this.#warnings.list(),
       onEnd: ended.resolve,
     };
     const agent: Agent = new Agent(ports, identity, view);
     this.#running = { agent, name: identity.name, work };
     log.info("started", { node: identity.name, version, duty: ownView(view, identity.name)?.duty ?? "unknown", ...view.epoch });
+    await host.follow(() => agent.report(), signal);
     agent.start();
     agent.addAddresses(this.#addresses);
-    const standby = new AbortController();
-    void keepStandby(
-      {
-        streams,
-        isNeeded: () => agent.session.member === null && agent.orders.leaseUntil <= this.#clock.now(),
-        addresses: () => agent.access.addresses,
-        dial: (address, path) => dialStream(dial, address, agent.access, path),
-      },
-      standby.signal,
-    );
+    const standby = this.#standBy(agent, streams, dial);
     const outcome = await ended.promise;
     standby.abort();
     agent.stop();
@@ -172,6 +170,20 @@ export class AgentProcess {
     // No write may outlast the lock.
     await saving.catch(() => undefined);
     return outcome;
+  }
+
+  #standBy(agent: Agent, streams: AgentStreams, dial: ReturnType<typeof makeDial>): AbortController {
+    const standby = new AbortController();
+    void keepStandby(
+      {
+        streams,
+        isNeeded: () => agent.session.member === null && agent.orders.leaseUntil <= this.#clock.now(),
+        addresses: () => agent.access.addresses,
+        dial: (address, path) => dialStream(dial, address, agent.access, path),
+      },
+      standby.signal,
+    );
+    return standby;
   }
 
   /** `agent` is first called after the first orders. */
@@ -189,6 +201,7 @@ export class AgentProcess {
       folder: this.#folder,
       artifacts: new ArtifactCache(this.#folder.path, () => ({ key, ...agent().access })),
       fetchSecrets: secretFetcher(key, agent),
+      fetchStaleSecrets: secretFetcher(key, agent, () => agent().orders.view.epoch),
       address: async () => workloadHost ?? addressTowards([agent().session.member ?? [], agent().access.addresses].flat()),
       sensors: () => this.#sampler.sensors,
       onChange: () => agent().report(),
@@ -218,6 +231,7 @@ export class AgentProcess {
       agent?.addAddresses(this.#addresses);
     }
     const { view = emptyView, leaseUntil = 0 } = agent?.orders ?? {};
+    const warnings = this.#warnings.list();
     return {
       pid: process.pid,
       version: this.#host.version,
@@ -226,6 +240,7 @@ export class AgentProcess {
       epoch: view === emptyView ? null : view.epoch,
       lease: leaseUntil > this.#clock.now(),
       workloads: work?.observe().running.length ?? 0,
+      ...(warnings.length > 0 && { warnings }),
     };
   }
 }

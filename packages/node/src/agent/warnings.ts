@@ -9,6 +9,8 @@ const reported: ReadonlyMap<string, { readonly endedBy?: string; readonly lastsM
   ["not-saved", { endedBy: "saved-again" }],
   ["task-stuck", { endedBy: "task-unstuck" }],
   ["deadman-stuck", { endedBy: "deadman-unstuck" }],
+  ["secrets-missing", { endedBy: "secrets-not-missing" }],
+  ["other-machine", {}],
   ["volume-not-deleted", { lastsMs: 60_000 }],
   ["view-damaged", { lastsMs: 3_600_000 }],
   ["service-name-not-given", { lastsMs: 3_600_000 }],

@@ -1,4 +1,5 @@
 /** The leader's copy of the nodes that may be asked, and the fair selection among them. */
+import { staleRouterTo } from "@aether/core/agent/horizon";
 import { agents } from "@aether/core/agent/state";
 import type { Selection } from "@aether/core/auction/commands";
 import { Tallies } from "@aether/core/auction/reasons";
@@ -11,6 +12,9 @@ import type { Constraints } from "@aether/core/workload-spec/spec";
 
 const turnsMax = 10_000;
 
+const staleRouterAdvice = (node: string): string =>
+  `the lost node ${node} may still route there; if it is off for good: aether node shutdown ${node} --force --reason gone`;
+
 export class Candidates {
   readonly #world: World;
   readonly #nodes = new Map<string, Candidate>();
@@ -21,6 +25,8 @@ export class Candidates {
   /** By the JSON of constraints that too many nodes match: the node whose turn was last. New ones go on from the latest of all. */
   readonly #turns = new Map<string, string>();
   #lastTurn = "";
+  /** By node: the lost node that keeps work from its IP address. */
+  readonly #staleRouters = new Map<string, string>();
 
   constructor(world: World) {
     this.#world = world;
@@ -30,7 +36,11 @@ export class Candidates {
   refresh(name: string): boolean {
     const [row, candidate] = [this.#world.get(agents, name)?.row, candidateOf(this.#world, name)];
     const proven = row && isProven(this.#world, name, row.incarnation) && this.#world.get(fences, name)?.row.proof?.by;
-    const facts = row && JSON.stringify([candidate, proven, row.contact, row.left, row.handover, row.report?.state.strays]);
+    const router = candidate && staleRouterTo(this.#world, name);
+    if (router === undefined) this.#staleRouters.delete(name);
+    else this.#staleRouters.set(name, router);
+    const facts =
+      row && JSON.stringify([candidate, proven, router, row.contact, row.left, row.handover, row.report?.state.strays]);
     if (facts === this.#seen.get(name)) return false;
     if (facts === undefined) this.#seen.delete(name);
     else this.#seen.set(name, facts);
@@ -38,6 +48,11 @@ export class Candidates {
     else this.#nodes.set(name, candidate);
     this.prefer(name);
     return true;
+  }
+
+  /** Those that a change of another agent's row may free. */
+  get held(): readonly string[] {
+    return [...this.#staleRouters.keys()];
   }
 
   refreshAll(): void {
@@ -55,8 +70,10 @@ export class Candidates {
     const [eligible, others] = [new Array<string>(), new Tallies()];
     for (const node of this.#nodes.values()) {
       const reason = ineligibility(node, constraints);
-      if (reason === null) eligible.push(node.name);
-      else others.add({ reason });
+      const router = this.#staleRouters.get(node.name);
+      if (reason !== null) others.add({ reason });
+      else if (router === undefined) eligible.push(node.name);
+      else others.add({ reason: "address", detail: staleRouterAdvice(router) });
     }
     const { biddersMax } = rulesOf(this.#world, constraints.pool);
     eligible.sort();

@@ -117,7 +117,9 @@ class Scheduler implements Reconciler {
     const freeing = placed.flatMap((id) => this.#world.get(placements, id)?.row ?? []).filter((row) => !isActive(row));
     for (const { node } of freeing) this.#candidates.prefer(node);
     if (freeing.length > 0 || stored.length > 0) this.#queue.capacityChanged();
-    const nodes = [...changed(agents), ...changed(fences)].filter((name) => this.#candidates.refresh(name));
+    const nodes = [...changed(agents), ...changed(fences), ...this.#candidates.held].filter((name) =>
+      this.#candidates.refresh(name),
+    );
     for (const node of nodes) this.#markOn(node);
     if (nodes.length > 0 || [tenants, secrets, secretStores].some((noun) => changed(noun).length > 0)) this.#nodesChanged();
   }

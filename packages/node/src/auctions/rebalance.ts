@@ -1,5 +1,6 @@
 /** Asks the nodes twice for a plan: for their offers, to find the fullest, and then about the needs of the instances there. */
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { staleRouterTo } from "@aether/core/agent/horizon";
 import { agents } from "@aether/core/agent/state";
 import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/bid/protocol";
 import type { World } from "@aether/core/kernel/world";
@@ -26,7 +27,7 @@ export async function planRebalance(
 ): Promise<RebalancePlan> {
   const available = world.by(agents, "standing", "active").flatMap(({ id }) => {
     const node = candidateOf(world, id);
-    return node?.unavailable === null && node.pool === (pool ?? node.pool) ? id : [];
+    return node?.unavailable === null && node.pool === (pool ?? node.pool) && staleRouterTo(world, id) === undefined ? id : [];
   });
   const names = available.slice(0, nodesMax);
   const ask = async (needs: readonly string[]): Promise<Answers> => {

@@ -8,6 +8,7 @@ import { openRouter } from "../server/router.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import { daemonHandlers } from "./handlers.ts";
 import { notRunning } from "./not-running.ts";
+import { isServedStale, orStale } from "./stale-services.ts";
 
 /** How often the dates of certificates are checked. A timer for the date itself would miss a clock that is set. */
 const certificatesMs = 5_000;
@@ -16,8 +17,13 @@ const certificatesMs = 5_000;
 export async function serveRoutes(d: Aetherd): Promise<Pick<HttpsServer, "port" | "close">> {
   const router = await openRouter({
     groups: routeGroups,
-    handlers: provide(refusingThePast(daemonHandlers()), () => d),
-    applied: () => (d.phase.p === "running" ? d.phase.services.member.store.applied : notRunning(d)),
+    handlers: provide(refusingThePast(orStale(daemonHandlers())), () => d),
+    applied: (call) => {
+      const { phase } = d;
+      if (phase.p === "running") return phase.services.member.store.applied;
+      const isServed = phase.p === "vouching" && phase.stale !== undefined && (call === undefined || isServedStale(call));
+      return isServed ? phase.store.applied : notRunning(d);
+    },
     onError: ({ method, path }, error) => d.log.warn("request-failed", { route: `${method} ${path}`, why: String(error) }),
   });
   d.router = router;

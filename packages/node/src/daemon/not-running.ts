@@ -4,5 +4,9 @@ import type { Aetherd } from "./aetherd-process.ts";
 
 export function notRunning({ phase }: Pick<Aetherd, "phase">): Rejection {
   const why = phase.p === "running" ? "it has just begun to" : `${phase.p}: ${phase.why}`;
-  return reject("not_ready", `this node does not take part yet: ${why}`, "try again, or ask another node");
+  const hint =
+    phase.p === "vouching" && phase.stale !== undefined
+      ? "try again, ask another node, or read with ?consistency=stale"
+      : "try again, or ask another node";
+  return reject("not_ready", `this node does not take part yet: ${why}`, hint);
 }

@@ -5,10 +5,12 @@ import { registry } from "@aether/core/registry";
 import { openSnapshots } from "@aether/store/snapshots";
 import type { EventStore } from "@aether/store/types";
 import type { SnapshotStore } from "@aether/raft/types";
+import { PeerSight } from "../alerts/peer-sight.ts";
 import { startMember, type RunningMember } from "../member/member.ts";
 import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";
 import { awaitRejoinCheck } from "../member/rejoin-check.ts";
 import { clusterRow, standingOf } from "../member/rows.ts";
+import { unappliedObstacle } from "../member/unapplied.ts";
 import { version } from "../process/version.ts";
 import { levelFeature } from "../transport/handshake.ts";
 import { makePeerTransport, type PeerTransport } from "../transport/peer-transport.ts";
@@ -16,11 +18,14 @@ import type { Aetherd } from "./aetherd-process.ts";
 import type { FolderFound } from "./folder.ts";
 import { makePeerLog } from "./peer-log.ts";
 import type { Lifecycle } from "./phase.ts";
+import { startStaleServices, type StaleServices } from "./stale-services.ts";
 
 export type Usable = Extract<FolderFound, { v: "usable" }>;
 
 const rejoinPauseMs = 200;
 const rejoinAskMs = 700;
+/** Members that start together have confirmed each other by then. */
+const aloneMs = 5_000;
 
 export async function openMember(
   d: Aetherd,
@@ -83,23 +88,40 @@ function makeTransport(d: Aetherd, store: EventStore, snapshots: SnapshotStore, 
 }
 
 /** Why this disk may not take part, or null; waits as long as too few answer. */
-function checkRejoin(d: Aetherd, lifecycle: Lifecycle, store: EventStore, { member, verdict }: Usable): Promise<string | null> {
+async function checkRejoin(d: Aetherd, lifecycle: Lifecycle, store: EventStore, found: Usable): Promise<string | null> {
+  const { member, verdict, storage } = found;
   const { voters } = store.membership;
   const { last, hard } = verdict.boot;
   const known = voters.length > 0 ? voters : d.book.seated;
   const question = { member, voters: known, applied: store.applied, last, term: hard.term };
   const facts = { p: "vouching", member, store, last: last.index, term: hard.term } as const;
+  const [node, aloneAt] = [d.configuration.node.name, performance.now() + aloneMs];
+  const sight = new PeerSight(node, store);
   let said = "";
+  let alone: { readonly stale?: StaleServices; readonly obstacle?: string } | undefined;
+  const serveAlone = (): NonNullable<typeof alone> => {
+    const obstacle = unappliedObstacle(storage.view, store.applied, registry);
+    return obstacle === null ? { stale: startStaleServices(d, store, member, last.index, sight) } : { obstacle };
+  };
   lifecycle.phase = { ...facts, why: "other members are asked about this disk" };
-  return awaitRejoinCheck({
+  const refusal = await awaitRejoinCheck({
     question,
-    ask: (named) => askOthers(d, store, member, named),
+    ask: async (named) => {
+      const statuses = await askOthers(d, store, member, named);
+      sight.heard([{ node }, ...statuses]);
+      return statuses;
+    },
     pause: () => lifecycle.pause(rejoinPauseMs),
     ended: () => lifecycle.isEnding,
-    onWaiting: (why) => {
+    onWaiting: (count) => {
+      if (performance.now() >= aloneAt) alone ??= serveAlone();
+      const why = alone?.obstacle === undefined ? count : `${count}; it serves no stale reads, because ${alone.obstacle}`;
       if (why !== said) d.log.info("vouching", { why });
       said = why;
-      lifecycle.phase = { ...facts, why };
+      lifecycle.phase = { ...facts, why, stale: alone?.stale };
     },
   });
+  if (lifecycle.phase.p === "vouching") lifecycle.phase = { ...lifecycle.phase, stale: undefined };
+  await alone?.stale?.stop();
+  return refusal;
 }

@@ -2,11 +2,12 @@
 import type { NodeId } from "@aether/raft/types";
 import type { EventStore } from "@aether/store/types";
 import type { Services } from "./services.ts";
+import type { StaleServices } from "./stale-services.ts";
 
 export type Phase =
   /** No member yet, or none any more. `why` is for people. */
   | { readonly p: "opening" | "waiting" | "ended"; readonly why: string }
-  /** The disk is open and others are asked about it; nothing is promised or answered yet. */
+  /** The disk is open and others are asked about it; nothing is promised yet, and only `stale` answers. */
   | {
       readonly p: "vouching";
       readonly why: string;
@@ -14,6 +15,7 @@ export type Phase =
       readonly store: EventStore;
       readonly last: number;
       readonly term: number;
+      readonly stale?: StaleServices | undefined;
     }
   | { readonly p: "running"; readonly services: Services };
 

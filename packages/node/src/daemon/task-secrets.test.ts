@@ -20,7 +20,7 @@ function box(template: Parameters<typeof taskOf>[0] = {}) {
   onTestFinished(() => (reboot(), rmSync(dataDirOf(task), { recursive: true })));
   const [outages, warnings] = [new Array<SecretOutage | null>(), new Array<string>()];
   /** Each start is that of a new agent process. */
-  async function start(cert: string | FetchedSecret, key = cert): Promise<string> {
+  async function start(cert: string | FetchedSecret, key = cert, stale: FetchedSecret = away): Promise<string> {
     const answerOf = (reference: string) => {
       const answer = { "tenants/shop/cert": cert, "tenants/shop/key": key }[reference]!;
       return typeof answer === "string" ? { value: btoa(answer) } : answer;
@@ -31,6 +31,7 @@ function box(template: Parameters<typeof taskOf>[0] = {}) {
       key: "key",
       log,
       fetchSecrets: async (all) => all.map(answerOf),
+      fetchStaleSecrets: async (all) => all.map(() => stale),
     });
     outages.push(await secrets.fetch(task));
     if (outages.at(-1)?.hasCopy === false) return "waits";
@@ -45,6 +46,16 @@ it("the copy outlasts the agent but not the boot, and never mixes old and new", 
   expect(readdirSync(task.folder)).toEqual([]);
   reboot();
   expect(await start(away)).toBe("waits");
+});
+
+it("after a boot it starts with what a member without a quorum has, which never replaces a copy; with none it warns", async () => {
+  const { start, reboot, outages, warnings } = box();
+  await start("c1", "k1");
+  expect(await start(away, away, { value: btoa("stale") })).toBe("c1 k1");
+  reboot();
+  expect([await start(away), warnings.at(-1)]).toEqual(["waits", "secrets-missing"]);
+  expect(await start(away, away, { value: btoa("stale") })).toBe("stale stale");
+  expect(outages.at(-1)).toEqual({ why: "no member", hasCopy: true });
 });
 
 it("a removed secret fails the next start, unless the task stays; then the copy outlasts the boot too", async () => {

@@ -165,5 +165,5 @@ it("the drill names what would stop without members, and what would keep it goin
   expect(stops()).toEqual(["entrance a1: upgrade or drain old", "instance lock.0: aether workload restart lock"]);
   r.reportAgent("old", { level: 6 });
   await r.order("RestartWorkload", "lock");
-  expect(drillQuorum(r.world)).toEqual({ stops: [], schedules: [], goesOn: { entrances: 1, instances: 3 } });
+  expect(drillQuorum(r.world)).toEqual({ stops: [], schedules: [], needSecrets: [], goesOn: { entrances: 1, instances: 3 } });
 });

@@ -3,6 +3,8 @@ import { FakeVault } from "@aether/cloud/testing/vault/fake";
 import { envSecrets } from "@aether/cloud/secrets/env-secrets";
 import { agents } from "@aether/core/agent/state";
 import { parseSecretReference } from "@aether/core/config/references";
+import { drillQuorum } from "@aether/core/fence/drill";
+import { currentGeneration } from "@aether/core/generation/state";
 import { reject } from "@aether/core/kernel/command";
 import { SecretStoreSet } from "@aether/core/secret-store/events";
 import { vaultSample } from "@aether/core/secret-store/testing/samples";
@@ -52,6 +54,29 @@ it("an agent gets what a placement on it names, as the world is after the barrie
   m.stopsTo = "stopping";
   barrier = () => m.order("StopWorkload", "web").then(() => 1);
   expect(await ask("a1")).toMatch(/nothing on node a1 names/);
+});
+
+it("without a quorum it gets the cluster's own secrets by the same grants, from a member that knows as much as it does", async () => {
+  const m = new SecretMarket("a1");
+  m.set("db", "DB");
+  m.apply([SecretStoreSet.of("aws", { store: { prefix: "prod/" } })]);
+  await m.run("web", {}, { environment: { A: "${secrets:db} ${secrets:prod/db}" } });
+  await m.run("kept", {}, { stay: true, environment: { A: "${secrets:db}" } });
+  expect(drillQuorum(m.world).needSecrets).toEqual(["web"]);
+  m.join("a2");
+  const gateway = { barrier: async () => reject("no_leader", "there is no leader") };
+  const answer = answerer({ secrets: memberIn(m), store: m, gateway, clusterId, clock: () => 2, known: () => 50 });
+  const ask = async (name: string, path: string, index: number | null = 50) => {
+    const expired = { name, clusterId, digest: m.world.get(agents, name)?.row.key ?? "", publicKey: "", from: 0, until: 1 };
+    const generation = currentGeneration(m.world)?.generation ?? 0;
+    return told(await answer(expired, parsed([path]), index === null ? undefined : { generation, index }))[0];
+  };
+  expect(await ask("a1", "db")).toBe("DB");
+  expect([await ask("a1", "db", null), await ask("a1", "db", 51), await ask("a1", "prod/db"), await ask("a2", "db")]).toEqual(
+    matching(/^outage: there is no leader/, /^outage: .*knows less/, /^outage: .*own secrets/, /nothing on node a2 names/),
+  );
+  m.must("RevokeAgent", "a1");
+  expect(await ask("a1", "db")).toMatch(/revoked/);
 });
 
 it("each purpose gets its own folders, and agents none of them", async () => {

@@ -4,13 +4,13 @@ import type { RouteGroup, RoutePolicy } from "@aether/core/kernel/route";
 import { refuseUpgrade, sendProblem } from "../http/problem.ts";
 import { openApiServer } from "./api-server.ts";
 import { handlerFaults, isRefusal, type Handler, type RawRequest, type SocketRequest } from "./handler.ts";
-import type { HttpsServerOptions } from "./https-server.ts";
+import type { Call, HttpsServerOptions } from "./https-server.ts";
 
 export interface RouterParts {
   readonly groups: readonly RouteGroup[];
   readonly handlers: readonly Handler<void>[];
-  /** The applied index, or why no member runs. */
-  readonly applied: () => number | Rejection;
+  /** The applied index, or why no member serves this call. */
+  readonly applied: (call?: Call) => number | Rejection;
   /** A raw handler has thrown. Its connection is closed. */
   readonly onError: (route: RoutePolicy, error: unknown) => void;
 }
@@ -44,7 +44,7 @@ export async function openRouter({ groups, handlers, applied, onError }: RouterP
   };
   return {
     onRequest: (req, res, call) => {
-      const at = applied();
+      const at = applied(call);
       if (typeof at === "number") res.setHeader("aether-index", at);
       else if (call.route.always !== true) return sendProblem(res, at);
       const handler = byRoute.get(call.route);
@@ -53,7 +53,7 @@ export async function openRouter({ groups, handlers, applied, onError }: RouterP
       sendProblem(res, reject("not_found", `${call.route.path} is a websocket`, "connect with a websocket client"));
     },
     onUpgrade: (req, socket, head, call) => {
-      const at = applied();
+      const at = applied(call);
       if (typeof at !== "number" && call.route.always !== true) return refuseUpgrade(socket, at);
       const handler = byRoute.get(call.route);
       if (handler?.kind === "websocket") return void serve(handler, { req, socket, head, call }, (r) => refuseUpgrade(socket, r));

@@ -1,5 +1,6 @@
 /** Asks members for secrets (docs/internals/secrets.md). */
 import { on } from "node:events";
+import type { Epoch } from "@aether/core/kernel/view";
 import { agentSecretsPath, fetchedMax, type FetchedSecret } from "@aether/core/secret/names";
 import { dialStream, makeDial } from "../dial.ts";
 import type { AgentIdentity } from "../ports.ts";
@@ -13,19 +14,23 @@ interface Connected {
 }
 
 const answerMs = 15_000;
+const noMember = "the node reaches no member";
 
 export const isOutage = (answer: FetchedSecret): answer is Extract<FetchedSecret, { fault: string }> =>
   "fault" in answer && answer.isOutage;
 
-/** Asks the member of its session. If that fails quickly it asks one more, which may have the key or reach the store. */
-export function secretFetcher(key: string, agent: () => Connected): FetchSecrets {
+/**
+ * Asks the member of its session. If that fails quickly it asks one more, which may have the key or reach the store.
+ * With `staleSince`, the epoch of the view, it asks all members at once, and one without a quorum may answer.
+ */
+export function secretFetcher(key: string, agent: () => Connected, staleSince?: () => Epoch): FetchSecrets {
   const dial = makeDial(key);
   const ask = async (address: string, references: readonly string[]): Promise<readonly FetchedSecret[]> => {
     const websocket = await dialStream(dial, address, agent().access, agentSecretsPath);
     try {
       const frames = on(websocket, "message", { signal: AbortSignal.timeout(answerMs), close: ["close"] });
       websocket.resume();
-      websocket.send(JSON.stringify({ references }));
+      websocket.send(JSON.stringify({ references, staleSince: staleSince?.() }));
       const answers: FetchedSecret[] = [];
       for await (const [frame] of frames)
         if (answers.push(JSON.parse(String(frame)) as FetchedSecret) === references.length) return answers;
@@ -39,7 +44,15 @@ export function secretFetcher(key: string, agent: () => Connected): FetchSecrets
   const fetch: FetchSecrets = async (references) => {
     const failed = ({ message }: { readonly message: string }) => references.map(() => ({ fault: message, isOutage: true }));
     const [{ session, access }, began] = [agent(), performance.now()];
-    if (session.member === null) return failed({ message: "the node reaches no member" });
+    if (staleSince !== undefined) {
+      const asked = access.addresses.map((address) => ask(address, references));
+      const whole = asked.map((answers) =>
+        answers.then((all) => (all.some(isOutage) ? Promise.reject(new Error("outage")) : all)),
+      );
+      // The second gives the reason of a member that has answered.
+      return Promise.any(whole).catch(() => Promise.any(asked).catch(() => failed({ message: noMember })));
+    }
+    if (session.member === null) return failed({ message: noMember });
     const first = await ask(session.member, references).catch(failed);
     const others = access.addresses.filter((address) => address !== session.member);
     const other = others[Math.floor(Math.random() * others.length)];

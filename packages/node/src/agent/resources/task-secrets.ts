@@ -16,6 +16,8 @@ export interface SecretSources extends Pick<AgentPorts, "log"> {
   /** The agent's private key. */
   readonly key: string;
   readonly fetchSecrets?: FetchSecrets;
+  /** Also from a member without a quorum. */
+  readonly fetchStaleSecrets?: FetchSecrets;
 }
 
 interface Kept {
@@ -59,6 +61,8 @@ export class TaskSecrets {
   readonly #s: SecretSources;
   readonly #copies: SecretCopies;
   readonly #kept = new Map<string, Promise<Kept>>();
+  /** Tasks that have no copy, and get none. */
+  readonly #missed = new Set<string>();
 
   constructor(sources: SecretSources) {
     this.#s = sources;
@@ -85,9 +89,13 @@ export class TaskSecrets {
       else kept.faults.set(key, answer.fault);
       if ("fault" in answer && !answer.isOutage && task.template.stay !== true) kept.values.delete(key);
     }
+    // Stale values never replace a copy, and count as one: a start takes them, an ordered restart still waits.
+    const staleFault = outage !== undefined && !wanted.every(isKept) ? await this.#fetchStale(wanted, kept) : undefined;
     await this.#save(task, kept);
     const lacking = wanted.find((reference) => !isKept(reference));
-    if (outage !== undefined) return { why: outage.fault, hasCopy: lacking === undefined };
+    const outageText = outage && (staleFault ?? outage.fault);
+    this.#noteMissing(task, lacking && outageText);
+    if (outageText !== undefined) return { why: outageText, hasCopy: lacking === undefined };
     const why = lacking === undefined ? textFault(task, kept) : kept.faults.get(fetchedKey(lacking));
     return why === undefined ? null : { why, hasCopy: true };
   }
@@ -131,7 +139,25 @@ export class TaskSecrets {
   }
 
   forget(id: string): void {
+    if (this.#missed.delete(id)) this.#s.log.info("secrets-not-missing", { task: id });
     this.#kept.delete(id);
+  }
+
+  /** Resolves with why no member gave them all. */
+  async #fetchStale(wanted: readonly SecretReference[], { values }: Kept): Promise<string | undefined> {
+    const answers = (await this.#s.fetchStaleSecrets?.(wanted.map(referenceText))) ?? [];
+    for (const answer of answers) if ("fault" in answer) return answer.fault;
+    for (const [at, answer] of answers.entries()) if ("value" in answer) values.set(fetchedKey(wanted[at]!), answer.value);
+    return undefined;
+  }
+
+  #noteMissing(task: Task, why: string | undefined): void {
+    if (why === undefined) {
+      if (this.#missed.delete(task.id)) this.#s.log.info("secrets-not-missing", { task: task.id });
+    } else if (!this.#missed.has(task.id)) {
+      this.#missed.add(task.id);
+      this.#warn("secrets-missing", task, `it waits for its secrets, which are not kept on disk: ${why}`);
+    }
   }
 
   async #warnOfHidden(task: Task, references: readonly SecretReference[], fetchSecrets: FetchSecrets): Promise<void> {

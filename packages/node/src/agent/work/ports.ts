@@ -46,6 +46,8 @@ export interface StoredWork {
 }
 
 export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
+  /** The data folder was made on another machine, which may still run. */
+  readonly isOtherMachine?: boolean;
   /** Calls for one task never overlap. */
   readonly store: {
     /** Resolves when it is durable. */

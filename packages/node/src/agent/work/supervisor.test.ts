@@ -67,6 +67,27 @@ describe("a singleton that runs on", () => {
 });
 
 describe("a box that may be a copy", () => {
+  it.each([{ whenCutOff: "run" }, { stay: true }] as const)(
+    "on other hardware neither starts a singleton with %o nor calls it stopped, even with a lease",
+    async (keys) => {
+      const singleton = assignmentOf({ singleton: true, restart, ...keys });
+      const show = (wanted: string) =>
+        node.show(
+          { "placement/a": { ...singleton, wanted }, "placement/b": assignmentOf() },
+          { leaseUntil: Date.now() + leaseMs },
+        );
+      await show("running");
+      node.isOtherMachine = true;
+      await node.restartAgent("second");
+      await show("running");
+      await pass(5_000);
+      expect([node.runs(), node.runs("b")]).toEqual([false, true]);
+      expect(node.report()?.message).toContain("comes from another machine");
+      await show("stopped");
+      expect(node.report()?.phase).toBe("restarting");
+    },
+  );
+
   it("starts services, and jobs only when it is the node's one boot", async () => {
     await node.show({ ...placed({}, { type: "job" }), "placement/b": assignmentOf() }, { copy: "possible" });
     expect([node.runs(), node.runs("b")]).toEqual([false, true]);

@@ -15,6 +15,9 @@ import { placementsOf, volumeIdsOf, volumesOf } from "./view.ts";
 export const preparationsMax = 4;
 const startsMax = 8;
 
+/** No lease and no view proves that such a singleton has ended on a machine that is cut off. */
+const outlastsLease = (template: Assignment["template"]): boolean => template.singleton && !needsLease(template);
+
 export class Supervisor implements Work {
   readonly #p: WorkPorts;
   readonly #runners = new Map<string, TaskRunner>();
@@ -108,6 +111,9 @@ export class Supervisor implements Work {
 
   #wanted(id: string): Wanted {
     const task = this.recordOf(id)?.task;
+    const order = this.#placements.get(id);
+    // A copy cannot say that it has stopped: the cluster would start it elsewhere.
+    if (order?.wanted === "stopped" && this.#mayRunOnOriginal(order)) return "as-is";
     // No member may be in reach to settle the view, or to replace a damaged one.
     if (this.#orders?.settled === false && task?.template.stay === true) return task;
     if (this.#orders?.settled !== true) return "as-is";
@@ -118,12 +124,19 @@ export class Supervisor implements Work {
   }
 
   /** A copy of a disk looks like a reboot until the original speaks up. Services start meanwhile, or no node could reboot without members. */
-  #copyDoubt({ type, template }: Assignment): string | undefined {
+  #copyDoubt(assignment: Assignment): string | undefined {
+    const { type, template } = assignment;
+    if (this.#mayRunOnOriginal(assignment))
+      return "the node's disk comes from another machine, which may still run it; see: aether agent status";
     const copy = this.#orders?.copy;
     if (copy === "seen") return "two machines run as this node";
     return copy === "possible" && type === "job" && template.stay !== true
       ? "it waits until the node's earlier boot is over"
       : undefined;
+  }
+
+  #mayRunOnOriginal({ template }: Assignment): boolean {
+    return this.#p.isOtherMachine === true && outlastsLease(template);
   }
 
   #takeLease(until: number): void {

@@ -19,6 +19,7 @@ export class Node {
   readonly #exits = new Map<string, (exit: Exit) => void>();
   #leaseUntil = 0;
   #things: Record<string, unknown> = {};
+  isOtherMachine = false;
   disk = works;
   readonly signals: string[] = [];
   secrets: NonNullable<WorkPorts["secrets"]> = { fetchSecrets: async () => null, rewriteOf: async () => null };
@@ -75,6 +76,7 @@ export class Node {
     };
     const ports: WorkPorts = {
       boot,
+      isOtherMachine: this.isOtherMachine,
       clock: { now: () => Date.now(), after },
       log: { info: () => undefined, warn: () => undefined },
       store: {

@@ -1,0 +1,35 @@
+/** Tells a reboot from a copy of the disk, by the hardware on which the data folder was first used (docs/internals/leases.md). */
+import { join } from "node:path";
+import type { MachineIdentity } from "@aether/core/hardware/inventory";
+import { machineFile, type AgentFolder } from "./folder.ts";
+import type { AgentPorts } from "./ports.ts";
+import { reasonOf } from "./work/record.ts";
+
+/** Resolves true on another machine. It never rejects. Only a person can know that the first one is off, and says so by deleting the file. */
+export async function checkMachine(
+  folder: Pick<AgentFolder, "path" | "read" | "save">,
+  own: MachineIdentity,
+  log: AgentPorts["log"],
+): Promise<boolean> {
+  const first = await folder.read<MachineIdentity>(machineFile).catch(() => "damaged" as const);
+  if (first === "damaged" || (first !== null && isSame(first, own) === false)) {
+    const cause = first === "damaged" ? "may come" : "comes";
+    const next = `if that is off for good, delete ${join(folder.path, machineFile)} and restart the agent`;
+    log.warn("other-machine", { why: `the data folder ${cause} from another machine; ${next}` });
+    return true;
+  }
+  // Cards are replaced one by one. What cannot be read now stays known.
+  const next =
+    first === null
+      ? own
+      : { uuid: own.uuid ?? first.uuid, serial: own.serial ?? first.serial, macs: own.macs.length > 0 ? own.macs : first.macs };
+  if (JSON.stringify(next) !== JSON.stringify(first))
+    await folder.save(machineFile, next).catch((error: unknown) => log.warn("machine-not-saved", { why: reasonOf(error) }));
+  return false;
+}
+
+/** By the strongest fact that both have; undefined without one. Only root can read the first two. */
+function isSame(a: MachineIdentity, b: MachineIdentity): boolean | undefined {
+  for (const fact of ["uuid", "serial"] as const) if (a[fact] !== null && b[fact] !== null) return a[fact] === b[fact];
+  return a.macs.length === 0 || b.macs.length === 0 ? undefined : a.macs.some((mac) => b.macs.includes(mac));
+}

@@ -1,0 +1,126 @@
+/**
+ * What a member serves while too few others answer its rejoin check: stale reads, streams and secrets, as one that lost its quorum while it
+ * ran. It sends and acknowledges nothing in Raft, so the check's purpose is untouched (docs/internals/members.md).
+ */
+import { accessRoutes } from "@aether/core/access/routes";
+import { agentPortOf } from "@aether/core/agent-protocol/endpoint";
+import { currentGeneration } from "@aether/core/generation/state";
+import { verdictRoutes } from "@aether/core/health/routes";
+import { reject } from "@aether/core/kernel/command";
+import type { Route } from "@aether/core/kernel/route";
+import { allRoutes } from "@aether/core/api/routes";
+import { registry } from "@aether/core/registry";
+import type { EventStore } from "@aether/store/types";
+import type { PeerSight } from "../alerts/peer-sight.ts";
+import { makeSwitches } from "../fencing/switches.ts";
+import { makeGateway, type Gateway } from "../gateway/gateway.ts";
+import { clientTls } from "../identity/tls.ts";
+import { secretsForAgents } from "../secrets/serve.ts";
+import { accessHandlers } from "../server/access-handlers.ts";
+import { declaredHandlers, type WorldParts } from "../server/declared-handlers.ts";
+import { provide, type Handler } from "../server/handler.ts";
+import type { Call } from "../server/https-server.ts";
+import { verdictHandlers } from "../server/verdict-handlers.ts";
+import { listenForAgents } from "../sessions/listener.ts";
+import { refuse } from "../sessions/session.ts";
+import { Standbys } from "../sessions/standbys.ts";
+import { Tickets } from "../sessions/tickets.ts";
+import { readOpenFilesMax } from "../process/usage.ts";
+import { StreamService } from "../streams/service.ts";
+import type { Aetherd } from "./aetherd-process.ts";
+
+export interface StaleServices {
+  readonly reads: WorldParts;
+  readonly access: StreamService;
+  readonly sight: PeerSight;
+  /** Resolves when the port for agents is free again. */
+  stop(): Promise<void>;
+}
+
+const alone = reject("no_leader", "this member has restarted, and reaches no quorum");
+const { logs, exec, relay } = accessRoutes.routes;
+const staleRoutes: ReadonlySet<unknown> = new Set([verdictRoutes.routes.get, logs, exec, relay]);
+
+/** Every other request is refused as `not_ready`, which sends a client on to the next member. */
+export function isServedStale({ route, url }: Call): boolean {
+  const { read, list } = route as Route;
+  const asksStale = url.searchParams.get("consistency") === "stale" && !url.searchParams.has("at");
+  return staleRoutes.has(route) || (asksStale && (read ?? list) !== undefined);
+}
+
+/** Gives the routes of `isServedStale` to the stale services, while there are any. */
+export function orStale(handlers: readonly Handler<Aetherd>[]): Handler<Aetherd>[] {
+  const stale: readonly Handler<StaleServices>[] = [
+    ...provide(declaredHandlers(allRoutes), ({ reads }: StaleServices) => reads),
+    ...provide(verdictHandlers, ({ reads, sight }: StaleServices) => ({ store: reads.store, sight })),
+    ...provide(accessHandlers(), ({ access }: StaleServices) => access),
+  ];
+  const byRoute = new Map(stale.map((handler) => [handler.route, handler]));
+  return handlers.map((handler) => {
+    const other = byRoute.get(handler.route);
+    if (other === undefined) return handler;
+    const serve = (d: Aetherd, request: never): unknown =>
+      d.phase.p === "vouching" && d.phase.stale !== undefined ? other.serve(d.phase.stale, request) : handler.serve(d, request);
+    return { ...handler, serve };
+  });
+}
+
+/** `last`: the index at which its log ends. Nothing up to there that the rows lack concerns access or secrets. */
+export function startStaleServices(d: Aetherd, store: EventStore, member: number, last: number, sight: PeerSight): StaleServices {
+  const { cluster, node, dataDir } = d.configuration;
+  const link = {
+    submit: (_leader: number, _s: unknown, done: Parameters<Gateway["submit"]>[1]) =>
+      done({ ok: false, rejection: alone, leader: 0 }),
+  };
+  const gateway = makeGateway({ store, link, now: () => performance.now(), random: Math.random });
+  const [tickets, standbys] = [new Tickets(), new Standbys({ clusterId: cluster.id, store })];
+  const access = new StreamService({
+    node: node.name,
+    member,
+    store,
+    gateway,
+    dataDir,
+    tls: clientTls(d.tls, { clusterId: cluster.id }),
+    addressOf: (id) => d.dialAddressOf(store, id),
+    summon: (name, key) => tickets.summon(standbys, name, key),
+  });
+  const port = currentGeneration(store.world) && listen(d, { store, gateway, tickets, standbys, last });
+  return {
+    reads: { node: node.name, store, gateway, registry, cluster, clock: d.clock.now },
+    access,
+    sight,
+    stop: async () => {
+      access.stop();
+      (await port)?.();
+    },
+  };
+}
+
+interface PortParts extends Pick<WorldParts, "store" | "gateway"> {
+  readonly tickets: Tickets;
+  readonly standbys: Standbys;
+  readonly last: number;
+}
+
+function listen(d: Aetherd, { store, gateway, tickets, standbys, last }: PortParts): Promise<(() => void) | void> {
+  const { configuration, dialAt, tls, log } = d;
+  const [clusterId, clock] = [configuration.cluster.id, d.clock.now];
+  const { secrets } = makeSwitches({ configuration, store, dialAt, now: clock, caKeys: () => tls.caKeys() });
+  return listenForAgents({
+    host: configuration.listen.host,
+    port: agentPortOf(configuration.listen.port),
+    tls,
+    tickets,
+    standbys,
+    hub: {
+      accept: (link) => {
+        refuse(link, { ...alone, reason: "not_ready" });
+        return { onFrame: () => undefined, onClose: () => undefined };
+      },
+    },
+    serveSecrets: secretsForAgents({ secrets, store, gateway, clusterId, clock, known: () => last }),
+    connectionsMax: Math.floor((readOpenFilesMax() ?? 40_000) / 2),
+    onFull: () => undefined,
+    onRefused: (what, identity, address) => d.refusals.note(what, identity, address),
+  }).catch((error: Error) => log.error("agent-port-closed", { why: error.message }));
+}

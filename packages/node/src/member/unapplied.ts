@@ -1,0 +1,26 @@
+/** What a restarted member's log holds beyond its rows. They are flushed up to 2 s late, and only a leader can say what is committed. */
+import type { Registry } from "@aether/core/kernel/registry";
+import { Kind, type LogView } from "@aether/raft/types";
+import { decodeCurrent } from "@aether/store/events/entry-codec";
+
+const nouns: ReadonlySet<string | undefined> = new Set(["operator", "login", "tenant", "secret", "restoration"]);
+const events: ReadonlySet<string> = new Set(["AgentRevoked", "AgentLeft", "AgentJoined", "ClusterRecovered"]);
+const pageBytes = 1024 * 1024;
+/** More than a flush leaves behind: the rows were rebuilt from a snapshot. */
+const entriesMax = 20_000;
+
+/** Why rows of this index must not be served, or null. A restart must not bring back access, or a secret, that this member saw end. */
+export function unappliedObstacle(log: Pick<LogView, "last" | "read">, applied: number, registry: Registry): string | null {
+  const end = log.last().index + 1;
+  for (let from = applied + 1; from < end;) {
+    const entries = end - from > entriesMax ? "compacted" : log.read(from, end, pageBytes);
+    if (entries === "compacted") return "its rows are far behind its log";
+    for (const { kind, data, index } of entries) {
+      const recorded = kind === Kind.normal ? decodeCurrent(data, registry).events : [];
+      const change = recorded.find(({ type }) => events.has(type) || nouns.has(registry.nounOf(type)?.name));
+      if (change !== undefined) return `its rows lack entry ${index} (${change.type}), which may be committed`;
+    }
+    from += entries.length;
+  }
+  return null;
+}
