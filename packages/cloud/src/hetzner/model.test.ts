@@ -5,10 +5,10 @@ import { make as redact } from "effect/Redacted";
 import { beforeAll, describe, expect, it } from "vitest";
 import type { HttpRequest } from "../http/transport.ts";
 import { clusterLabels } from "../labels.ts";
-import { hetznerModel, pagingNames } from "../testing/hetzner/fake.ts";
+import { pagingNames } from "../testing/hetzner/fake.ts";
+import { hetznerModel } from "../testing/hetzner/model.ts";
 import { hetznerOperations } from "../testing/hetzner/operations.ts";
 import { cluster, hetznerSpec, makeHetznerWorld, networked } from "../testing/hetzner/world.ts";
-import { sliceOf } from "../testing/openapi-slice.ts";
 import { checkRequest, checkResponse, type ModelRequest } from "../testing/openapi-check.ts";
 
 const asModelRequest = ({ method, url, body }: HttpRequest): ModelRequest => ({
@@ -119,28 +119,6 @@ describe("Hetzner's published model", () => {
     ["a body for a button", () => ({ ...like("POST", /shutdown$/), body: {} }), "a body where none is taken"],
   ])("refuses %s", (_, request, violation) => {
     expect(check(request()).violations.join("; ")).toContain(violation);
-  });
-
-  it("keeps the shapes of a vendor's document and drops the prose, also around a field called description", () => {
-    const field = { type: "string", description: "what it is", example: "x" } as const;
-    const schema = { type: "object", title: "Thing", required: ["description"], properties: { description: field } } as const;
-    const operation = {
-      parameters: [{ name: "id", in: "path", required: true, schema: field }],
-      requestBody: { content: { "application/json": { schema } } },
-      responses: { "200": { content: { "application/json": { schema } } }, "204": {} },
-    };
-    const bare = { type: "object", required: ["description"], properties: { description: { type: "string" } } };
-    expect(sliceOf({ info: { version: "7" }, paths: { "/things/{id}": { put: operation } } }, ["PUT /things/{id}"])).toEqual({
-      version: "7",
-      operations: {
-        "PUT /things/{id}": {
-          parameters: [{ name: "id", in: "path", required: true, schema: { type: "string" } }],
-          body: bare,
-          responses: { "200": bare, "204": null },
-        },
-      },
-    });
-    expect(() => sliceOf({ info: { version: "7" }, paths: {} }, ["GET /x"])).toThrow("the document has no GET /x");
   });
 
   it("refuses answers of a fake that the vendor would not give", () => {

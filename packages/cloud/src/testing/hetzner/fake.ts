@@ -1,25 +1,20 @@
 /**
  * Hetzner Cloud in memory, with the habits that matter: names are unique, things take time, lists lag behind, pages are small, an
  * action locks its server, quotas and rooms are finite, calls are counted. Every request and every answer is held against
- * the vendor's published model; what does not fit is in `violations`.
+ * the vendor's API as model.ts states it; what does not fit is in `violations`.
  */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import type { HttpRequest, HttpResponse } from "../../http/transport.ts";
 import type { VendorFake } from "../http-fake.ts";
-import { checkRequest, checkResponse, type ModelSlice } from "../openapi-check.ts";
+import { checkRequest, checkResponse } from "../openapi-check.ts";
 import { changeTarget, uploaded } from "./edge.ts";
 import { carrying, pageOf } from "./lists.ts";
+import { hetznerModel } from "./model.ts";
 import { fakeDefaults, type FakeHetznerOptions } from "./options.ts";
 import { orderOf, Refused } from "./orders.ts";
 import { FakeProject } from "./project.ts";
 import * as rows from "./rows.ts";
 import type { FakeAction, FakeBalancer, FakeCertificate, FakeServer } from "./rows.ts";
 
-const model = JSON.parse(
-  readFileSync(join(import.meta.dirname, "../../../../../fixtures/cloud-models/hetzner.json"), "utf8"),
-) as ModelSlice;
-export const hetznerModel: ModelSlice = model;
 /** Told in the document's prose, for all lists. */
 export const pagingNames: readonly string[] = ["page", "per_page"];
 
@@ -69,7 +64,7 @@ export class FakeHetzner implements VendorFake {
     const body =
       request.body === null ? undefined : (JSON.parse(Buffer.from(request.body).toString()) as Record<string, unknown>);
     const query = [...request.url.searchParams];
-    const checked = checkRequest(model, { method: request.method, path, query, body }, pagingNames);
+    const checked = checkRequest(hetznerModel, { method: request.method, path, query, body }, pagingNames);
     this.violations.push(...checked.violations.map((violation) => `${request.method} ${path}: ${violation}`));
     const call = {
       method: request.method,
@@ -79,7 +74,8 @@ export class FakeHetzner implements VendorFake {
       body: body ?? {},
     };
     const [status, answer] = this.#replyTo(request, call);
-    if (checked.operation !== null) this.violations.push(...checkResponse(model, checked.operation, status, answer, "meta"));
+    if (checked.operation !== null)
+      this.violations.push(...checkResponse(hetznerModel, checked.operation, status, answer, "meta"));
     return this.#response(status, answer);
   };
 
