@@ -45,6 +45,7 @@ const lacks = ["program", "user", "folder", "driver", "container", "vm", "qemu",
 const remedies: Readonly<Record<string, string>> = {
   ...Object.fromEntries(["pool", "class", "node", "labels"].map((reason) => [reason, unmatched])),
   ...Object.fromEntries(lacks.map((reason) => [reason, missing])),
+  isolation: "mend that on a node, accept the risk, or use a container; then deploy again",
   "level-6": "upgrade the agents (docs/upgrades.md), or leave the key out; then deploy again",
 };
 

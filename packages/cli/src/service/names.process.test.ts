@@ -76,6 +76,7 @@ describe.skipIf(namedProgram === undefined || !hasDig)("names on a local cluster
 
   it("show a tenant only its own, and leave alone who wants no resolver", async () => {
     await aether("tenant set shop");
+    await aether("node label a1 allow-unconfined-tenants=yes");
     await run("till", "a1", `tenant = "shop"\n${idle}\n[[ports]]\nprotocol = "udp"`);
     await run("plain", "a1", `dns = false\n${idle}`);
     const own = (await environmentOf("till.0"))["AETHER_DNS"]!;

@@ -62,6 +62,7 @@ describe("a shared cluster", { timeout: 180_000 }, () => {
     const file = write("till.toml", 'artifact = "./till.sh"\n[[volumes]]\nname = "data"\npath = "data"\nsize = "8MiB"');
     expect(await shop(`run ${file}`, 4)).toContain("may not use the kind process");
     expect(await admin("tenant set shop --kinds process --cpu none")).toMatch(/cpu +0, no quota[^]*instances +0 of 1/);
+    await admin("node label n3 allow-unconfined-tenants=yes");
     expect(await shop(`run ${file}`)).toContain("n3 won auction");
     expect(await shop(`run ${file} --dry-run`)).toContain("has this spec already");
     expect(await shop(`run ${file} --name second`, 5)).toContain("would hold 2 of 1");

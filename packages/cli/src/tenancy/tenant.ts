@@ -149,6 +149,6 @@ const notesOf = (before: TenantShown | null, { used, quota, vlan, policy }: Tena
     ),
     used.instances > 0 && vlan !== before?.vlan ? "running instances keep their network until they are stopped and started" : [],
     policy.kinds.includes("process") && before?.policy.kinds.includes("process") !== true
-      ? "only an agent that runs as root confines a process; under another, these people can reach all that is on the node"
+      ? "a process runs only on nodes that can confine it, or that have the label allow-unconfined-tenants=yes"
       : [],
   ].flat();

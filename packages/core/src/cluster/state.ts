@@ -50,6 +50,8 @@ export interface ClusterRow {
   readonly provider: Provider;
   /** Event types of a higher level are not written yet. */
   readonly featureLevel: number;
+  /** Index of the entry that raised it to level 6; not there in a cluster that began with that. */
+  readonly level6Index?: number;
   /** The next member number to mint. Numbers only grow. */
   readonly nextMember: number;
   readonly state: "forming" | "ready";
@@ -132,7 +134,11 @@ export function evolveCluster(row: ClusterRow | undefined, event: ClusterEvent, 
       return { ...row, timesAhead: [...(row.timesAhead ?? []), one].slice(-aheadMax) };
     }
     case "FeatureLevelRaised":
-      return { ...row, featureLevel: event.level };
+      return {
+        ...row,
+        featureLevel: event.level,
+        ...(row.featureLevel < 6 && event.level >= 6 && { level6Index: context.index }),
+      };
     case "ClusterRecovered":
       return recovered(row, event);
     default:

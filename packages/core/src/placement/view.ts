@@ -1,5 +1,6 @@
 import { agents } from "../agent/state.ts";
 import type { NounView } from "../kernel/view.ts";
+import { isolationNeeds } from "../workload/isolation.ts";
 import { templateAt, workloads } from "../workload/state.ts";
 import type { PlacementView } from "./assignment.ts";
 import { ReportPlacement } from "./commands.ts";
@@ -14,6 +15,7 @@ export const placementView: NounView<PlacementRow> = {
     const owner = world.get(workloads, workload)?.row;
     const template = owner && templateAt(owner, row.revision);
     if (row.ended !== null || template === undefined) return { wanted: "ended" };
+    const isolation = tenant === null ? [] : isolationNeeds(world, workload, template);
     const wanted = row.stop === null ? "running" : "stopped";
     return {
       wanted,
@@ -27,6 +29,7 @@ export const placementView: NounView<PlacementRow> = {
       dueAt,
       tenant,
       vlan,
+      ...(isolation.length > 0 && { isolation }),
       reservation,
       template:
         row.singleton === true

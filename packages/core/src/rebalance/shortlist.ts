@@ -47,7 +47,7 @@ export function shortlist(world: World, answers: Answers, now: number): Shortlis
         settled.set(workload.id, settledSlots(world, workload, now));
       }
       if (settled.get(workload.id)?.has(placement.row.slot) !== true) continue;
-      const needs = needsIn(world, workload.row.spec);
+      const needs = needsIn(world, workload.row.spec, workload.id);
       const all = new Set([...announced, ...needs]);
       if (all.size > limits.needs) complete = false;
       else {

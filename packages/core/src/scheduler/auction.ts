@@ -53,7 +53,7 @@ export class WorkloadAuction {
     [this.#batch, this.#workload, this.#spec] = [batch, workload, spec];
     this.#rules = rulesOf(batch.world, spec.constraints.pool);
     this.#reservation = reservationOf(spec.template);
-    this.#needs = needsIn(batch.world, spec);
+    this.#needs = needsIn(batch.world, spec, workload.id);
     this.#ports = spec.template.ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol)));
     this.#spread = new Spread(
       batch.world,

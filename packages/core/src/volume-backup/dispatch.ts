@@ -10,6 +10,7 @@ import { rulesOf } from "../pool/state.ts";
 import { candidateOf, ineligibility } from "../scheduler/eligibility.ts";
 import { accountOf } from "../scheduler/ledger.ts";
 import { answers, specOfVolume, workloadOfVolume } from "../scheduler/replicas.ts";
+import { isolationNeeds } from "../workload/isolation.ts";
 import { VolumeJobDelayed, VolumeJobOrdered } from "../volume-job/events.ts";
 import { faultCharsMax } from "../volume-job/limits.ts";
 import { parentOf, replacesData, volumeJobs, type VolumeJob } from "../volume-job/state.ts";
@@ -104,6 +105,7 @@ export function requestOf(world: World, { row: { volume, task } }: VolumeJob): {
       "program:restic",
       ...(backend === "sftp" ? ["program:ssh"] : backend === "folder" ? [`folder:${repository?.location}/keys`] : []),
       ...(declared && spec ? needsOf(spec.template, spec.tenant) : []),
+      ...(declared ? isolationNeeds(world, workloadOfVolume(world, volume)) : []),
     ],
   };
 }

@@ -14,6 +14,8 @@ export interface AgentHost {
   readonly watchdog?: string;
   /** "off", "auto", or the path of a program that reboots the box. */
   readonly reboot?: string;
+  /** The state folder of the member on this machine, if this is its agent. */
+  readonly memberFolder?: string | undefined;
   readonly log: AgentPorts["log"];
   /** Its lines from an index on, or with null the newest. */
   readonly readLog: (from: number | null, limit: number) => readonly { readonly index: number; readonly line: string }[];

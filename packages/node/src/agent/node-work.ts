@@ -9,10 +9,12 @@ import type { HostPort } from "@aether/core/kernel/address";
 import type { CpuAnswer } from "@aether/core/scaling/cpu-topic";
 import type { CopyOrder, VolumeOrder } from "@aether/core/volume/order";
 import { artifactsOf } from "@aether/core/workload-spec/artifacts";
+import type { Template } from "@aether/core/workload-spec/spec";
 import type { ArtifactCache } from "./artifact-cache.ts";
 import { Meter } from "./bid/meter.ts";
 import { Needs, probeNeed } from "./bid/needs.ts";
 import { conditionOf, reservedIn } from "./bid/offer.ts";
+import { Risks } from "./bid/risks.ts";
 import { Deadman } from "./deadman/deadman.ts";
 import type { AgentFolder } from "./folder.ts";
 import { NodeNames } from "./names/node-names.ts";
@@ -29,6 +31,7 @@ import { TaskStore } from "./resources/task-store.ts";
 import { execInVolume } from "./resources/volume-exec.ts";
 import { lostPromotions, notedPromotions } from "./runtime/disks/promotion-note.ts";
 import { Runtimes } from "./runtime/list.ts";
+import { squattersOf } from "./runtime/port-filter.ts";
 import { fillCommand } from "./runtime/references.ts";
 import type { ExecRequest, Execution } from "./runtime/runtime.ts";
 import { logName } from "./runtime/shim.ts";
@@ -60,6 +63,8 @@ export interface NodeWorkOptions extends Pick<AgentPorts, "boot" | "clock" | "lo
   readonly upstreams?: readonly HostPort[] | undefined;
   /** Of the node's resolver. Default: 53. */
   readonly dnsPort?: number | undefined;
+  /** The state folder of the member on this machine, if this is its agent. */
+  readonly memberFolder?: string | undefined;
   readonly onChange: () => void;
 }
 
@@ -76,6 +81,7 @@ export class NodeWork implements Work {
   readonly #store: TaskStore;
   readonly #runtimes: Runtimes;
   readonly #needs: Needs;
+  readonly #risks: Risks;
   readonly #meter: Meter;
   readonly #resources: Resources;
   readonly #deadman: Deadman;
@@ -113,8 +119,15 @@ export class NodeWork implements Work {
     this.#store = store;
     this.#runtimes = runtimes;
     this.#needs = new Needs(o.clock, (need) => probeNeed(need, runtimes, readSecret, this.#supervisor.tasks));
+    this.#risks = new Risks({ ...o, labels: () => ownView(this.#view, o.node)?.labels ?? {} });
     this.#meter = new Meter(o.folder.path, runtimes.launcher);
-    this.names = new NodeNames({ ...o, checkInstance, launcher: runtimes.launcher, supervisor: () => this.#supervisor });
+    this.names = new NodeNames({
+      ...o,
+      checkInstance,
+      launcher: runtimes.launcher,
+      supervisor: () => this.#supervisor,
+      allowsUnconfined: () => this.#risks.allowsUnconfined,
+    });
     const secrets = new TaskSecrets(o);
     this.#resources = new Resources({
       ...o,
@@ -128,6 +141,8 @@ export class NodeWork implements Work {
       copied: async (id) => this.#replicator?.idle(id),
       fetchArtifact: (digest, signal) => o.artifacts.fetch(digest, signal),
       lackOf: (need) => this.#needs.lackOf(need),
+      refusalOf: (assignment) => this.#risks.refusalOf(assignment, (need) => this.#needs.lackOf(need)),
+      evictSquatters: (template) => this.#evictSquatters(template),
     });
     this.#deadman = new Deadman({
       ...o,
@@ -193,10 +208,11 @@ export class NodeWork implements Work {
 
   async bid(announcement: Announcement, withinMs: number): Promise<BidAnswer> {
     if (announcement.v !== bidVersion) throw new Error(`this agent bids by version ${bidVersion} of the formula`);
-    const lacks = await this.#needs.lacks(
+    const probed = await this.#needs.lacks(
       announcement.requests.flatMap(({ needs }) => needs),
       withinMs / 2,
     );
+    const lacks = await this.#risks.lacks(announcement.requests, probed);
     const offer = { ...this.#meter.supplies, ...conditionOf(this.#o.sensors()) };
     const limits = ownView(this.#view, this.#o.node)?.limits ?? {};
     return answerOf(announcement, { offer, reserved: reservedIn(this.#view, this.#o.node), limits }, lacks);
@@ -241,6 +257,15 @@ export class NodeWork implements Work {
     ]);
     await Promise.all([this.#deadman.close(), this.names.close()]);
     await this.ports.close();
+  }
+
+  /** Without a grace, which the squatter has chosen. */
+  async #evictSquatters({ ports }: Template): Promise<void> {
+    for (const { host, protocol } of ports)
+      for (const task of host === undefined ? [] : await squattersOf(host, protocol, this.#supervisor.tasks)) {
+        this.#supervisor.evict(task.id, `it listens at port ${host}, which belongs to another workload`);
+        await this.#runtimes.launcher.stop(task, "SIGKILL", 0);
+      }
   }
 
   #replicate({ view, settled }: Orders): void {

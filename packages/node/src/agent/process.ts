@@ -188,7 +188,7 @@ export class AgentProcess {
 
   /** `agent` is first called after the first orders. */
   #workOptions(node: string, key: string, boot: string, agent: () => Agent): NodeWorkOptions {
-    const { log, workloadHost, watchdog, upstreams, dnsPort } = this.#host;
+    const { log, workloadHost, watchdog, upstreams, dnsPort, memberFolder } = this.#host;
     return {
       node,
       key,
@@ -197,6 +197,7 @@ export class AgentProcess {
       watchdog,
       upstreams,
       dnsPort,
+      memberFolder,
       clock: this.#clock,
       folder: this.#folder,
       artifacts: new ArtifactCache(this.#folder.path, () => ({ key, ...agent().access })),

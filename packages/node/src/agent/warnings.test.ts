@@ -41,6 +41,11 @@ it("a warning that is not repeated ends, however long its text", async () => {
   expect(await summaryAfter(60_000)).toBeUndefined();
 });
 
+it.each(["secret-hidden", "secrets-not-sealed", "tenants-not-filtered"])("%s reaches an operator", async (event) => {
+  log.warn(event, { why: "this" });
+  expect(await summaryAfter(7_000)).toBe(`the agent of box reports ${event}: this`);
+});
+
 it("a full disk is told although no view can be stored", async () => {
   await lab.clock.advance(2_000);
   box.diskFull = true;

@@ -43,7 +43,7 @@ export class BatchAnnouncement {
   add({ id, version, row: { spec } }: Workload, vacancies: readonly Vacancy[], tries: number, withinMs: number): void {
     this.#withinMs = Math.max(this.#withinMs, withinMs);
     const selection = this.#select(vacancies.some(({ node }) => node === undefined) ? spec.constraints : null);
-    const needs = [...needsIn(this.#world, spec), ...this.#pin(vacancies, tries)];
+    const needs = [...needsIn(this.#world, spec, id), ...this.#pin(vacancies, tries)];
     const request = { pool: spec.constraints.pool, reservation: reservationOf(spec.template), needs };
     this.#requests.set(JSON.stringify(request), request);
     for (const need of needs) this.#needs.add(need);

@@ -73,7 +73,7 @@ export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv)
       const { path, member } = optionsOf(args, env);
       const folder = agentFolder(path);
       if (!args.includes("--stop-workloads"))
-        return await runAgent(folder, member === undefined ? env : await besideMember(member, folder, env));
+        return await runAgent(folder, member === undefined ? env : await besideMember(member, folder, env), member);
       await access(folder.path);
       await folder.locked(() => endWork(folder, "halt"));
     }
@@ -86,7 +86,7 @@ export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv)
   }
 }
 
-async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv): Promise<ExitCode> {
+async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv, memberFolder?: string): Promise<ExitCode> {
   const tail = new LogTail(Date.now);
   const log = standardLog({}, tail);
   const addresses = checkedAddresses(env["AETHER_JOIN"] ?? "");
@@ -111,7 +111,17 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv): Promise<Ex
   if (!Number.isInteger(dnsPort) || dnsPort < 1 || dnsPort > 65_535)
     throw new AgentFault("configuration", "AETHER_DNS_PORT is no port", "use a number from 1 to 65535, such as 10053");
   const agent = new AgentProcess(
-    { version, log, workloadHost, watchdog, reboot, upstreams, dnsPort, readLog: (from, limit) => tail.read(from, limit) },
+    {
+      version,
+      log,
+      workloadHost,
+      watchdog,
+      reboot,
+      upstreams,
+      dnsPort,
+      memberFolder,
+      readLog: (from, limit) => tail.read(from, limit),
+    },
     folder,
     addresses,
   );

@@ -7,7 +7,15 @@ import type { Command } from "@aether/core/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
 import type { World } from "@aether/core/kernel/world";
 import { placements } from "@aether/core/placement/state";
-import { answers, lossOf, replicationOf, reviewReplica, specOfVolume, userOfVolume } from "@aether/core/scheduler/replicas";
+import {
+  answers,
+  lossOf,
+  replicationOf,
+  reviewReplica,
+  specOfVolume,
+  userOfVolume,
+  workloadOfVolume,
+} from "@aether/core/scheduler/replicas";
 import { rivalOf } from "@aether/core/scheduler/rival";
 import { AssignReplica, RecordVolumeCopy, ReviewReplica } from "@aether/core/volume/commands";
 import { volumes, type Volume } from "@aether/core/volume/state";
@@ -129,7 +137,7 @@ class Replicas implements Reconciler {
     const { pool } = spec.constraints;
     this.#candidates.refreshAll();
     const { nodes: names } = this.#candidates.select(spec.constraints);
-    const requests = [{ pool, reservation: noReservation, needs: needsIn(this.#world, spec) }];
+    const requests = [{ pool, reservation: noReservation, needs: needsIn(this.#world, spec, workloadOfVolume(this.#world, id)) }];
     const body: Announcement = { v: bidVersion, pools: { [pool]: bidRulesOf(this.#world, pool) }, requests };
     const replies = await this.#p.askAgents({ names, topic: bidTopic, body, withinMs: bidMs });
     await this.#context.submit(

@@ -106,6 +106,7 @@ export class Machine {
 
   #meets(need: string): boolean {
     const [kind, name, volume = ""] = need.split(":");
+    if (kind === "isolation") return true;
     return kind === "volume" ? this.volumes.has(volume) : hasProgram(this.box.name, name);
   }
 }

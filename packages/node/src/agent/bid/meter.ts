@@ -9,6 +9,7 @@ import type { InstanceUsage } from "@aether/core/scheduler/usage-topic";
 import { isShared } from "@aether/core/workload-spec/storage";
 import type { View } from "../ports.ts";
 import { pidsIn } from "../runtime/cgroups.ts";
+import { isConfined, tmpFolderOf } from "../runtime/confinement.ts";
 import { replicaFolder, volumeFolder } from "../runtime/disks/folder.ts";
 import type { Launcher } from "../runtime/launcher.ts";
 import { workFolderOf } from "../runtime/work-folder.ts";
@@ -112,7 +113,7 @@ export class Meter {
     this.#folderBytes = await sizesOf([...this.#reservedFolders(tasks, view).keys()]);
     const above = [];
     for (const task of tasks.filter(({ template }) => template.kind === "process")) {
-      let bytes = this.#folderBytes.get(workFolderOf(task)) ?? 0;
+      let bytes = (this.#folderBytes.get(workFolderOf(task)) ?? 0) + (this.#folderBytes.get(tmpFolderOf(task)) ?? 0);
       for (const file of Object.values(task.artifacts))
         bytes -= await stat(file).then(
           ({ size }) => size,
@@ -128,6 +129,8 @@ export class Meter {
     for (const task of tasks) {
       const { kind, resources } = task.template;
       if (resources.diskBytes > 0) folders.set(kind === "process" ? workFolderOf(task) : task.folder, resources.diskBytes);
+      // It shares the reservation of the working folder.
+      if (resources.diskBytes > 0 && isConfined(task)) folders.set(tmpFolderOf(task), 0);
     }
     for (const [id, { driver, location, sizeBytes, holders }] of volumesOf(view)) {
       if (location !== undefined) continue;

@@ -8,10 +8,12 @@ import { lackOfPort } from "../resources/addresses.ts";
 import type { ReadSecret } from "../resources/secrets.ts";
 import { lackOfUser } from "../runtime/account.ts";
 import type { Runtimes } from "../runtime/list.ts";
+import { squattersOf } from "../runtime/port-filter.ts";
 import { lackOfProgram } from "../runtime/process.ts";
 import type { Task } from "../runtime/runtime.ts";
 import { reasonOf } from "../work/record.ts";
 import { isId } from "../work/view.ts";
+import { lackOfIsolation } from "./risks.ts";
 
 /** Why a need is not met, or null. */
 type Lack = string | null;
@@ -25,7 +27,7 @@ interface Answer {
 /** For runtimes, drivers and users. All else is looked at for each bid. */
 const freshMs = { met: 300_000, lacking: 5_000 };
 const answersMax = 2_000;
-const isSlow = (need: string): boolean => /^(?:driver:|user:|[^:]*$)/.test(need);
+const isSlow = (need: string): boolean => /^(?:driver:|user:|isolation:|[^:]*$)/.test(need);
 
 export class Needs {
   readonly #clock: AgentClock;
@@ -85,6 +87,8 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
       return lackOfProgram(what);
     case "user":
       return lackOfUser(what);
+    case "isolation":
+      return lackOfIsolation(what);
     case "driver":
       return (await runtimes.driver(parseStorageKey(what))).probe();
     case "volume": {
@@ -102,7 +106,9 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
       const isOurs = tasks.some(({ template }) =>
         template.ports.some(({ host = 0, protocol }) => portKey(host, protocol) === what),
       );
-      return isOurs ? null : lackOfPort(Number(first), second);
+      const lack = isOurs ? null : await lackOfPort(Number(first), second);
+      // A squatter is evicted when the owner comes.
+      return lack === null || (await squattersOf(Number(first), second, tasks)).length > 0 ? null : lack;
     }
     default:
       return need === fetchNeed ? null : runtimes.probe(need);

@@ -9,21 +9,25 @@ import type { ServiceAddresses } from "../addresses/service-addresses.ts";
 import type { CheckPorts } from "../entrance/instance-checks.ts";
 import { addressesFile } from "../folder.ts";
 import type { AgentClock, Orders } from "../ports.ts";
-import { isConfined } from "../runtime/confinement.ts";
+import { isConfined, tenantIdOf } from "../runtime/confinement.ts";
 import type { Launcher } from "../runtime/launcher.ts";
+import { filterPorts, unfilteredAmong } from "../runtime/port-filter.ts";
 import type { Task } from "../runtime/runtime.ts";
+import { obstacleOf, runTool } from "../runtime/tool.ts";
 import type { Supervisor } from "../work/supervisor.ts";
 import { Directory, type Changes } from "./directory.ts";
 import { EndpointsFile } from "./endpoints-file.ts";
 import { etcHosts, lackOfHostsMount, writeHostsFile } from "./hosts-file.ts";
 import { NodeResolver, stampOf, type NodeResolverOptions } from "./node-resolver.ts";
 import { dnsPort } from "./resolv-conf.ts";
-import { filterTenants, isFilterMissing } from "./tenant-filter.ts";
+import { filterTenants, isFiltered, isFilterMissing } from "./tenant-filter.ts";
 
 interface NodeNamesOptions extends Omit<NodeResolverOptions, "zone">, Pick<CheckPorts, "checkInstance"> {
   readonly clock: AgentClock;
   readonly launcher: Pick<Launcher, "locate">;
   readonly supervisor: () => Pick<Supervisor, "recordOf" | "tasks">;
+  /** An operator has accepted that tenants are not kept apart here. */
+  readonly allowsUnconfined?: () => boolean;
 }
 
 /** Services that use each other must start in the end. A service without ports never gets an address. */
@@ -77,7 +81,7 @@ export class NodeNames {
     this.#hostsStamp = stamp;
     for (const task of mounting) writeHostsFile(task);
     if (isStale || mounting.length > 0) await this.#resume();
-    if (this.#o.supervisor().tasks.some(isConfined) && (await isFilterMissing())) await this.#filter([]);
+    await this.#checkFilters();
     await (await this.#addresses)?.check();
   }
 
@@ -106,19 +110,31 @@ export class NodeNames {
 
   /** Before each start. */
   async attach(task: Task): Promise<Task> {
-    const attached = await this.#attach(task);
-    if (isConfined(task)) await this.#filter([attached]);
+    const attached = { ...(await this.#attach(task)), ...(await engineGroupOf(task)) };
+    // A fault stops nothing: it is the next check's to report.
+    if (isFiltered(attached)) await this.#filter([attached]);
     return attached;
   }
 
-  async #filter(tasks: readonly Task[]): Promise<void> {
-    const why = await filterTenants([...this.#o.supervisor().tasks, ...tasks], this.#o.dnsPort ?? dnsPort);
-    if (why !== null && why !== this.#filterFault)
-      this.#o.log.warn("tenants-not-filtered", {
-        why,
-        next: "install nftables, or a tenant's process can ask others' resolvers",
-      });
+  async #filter(starting: readonly Task[]): Promise<string | null> {
+    return filterTenants([...this.#o.supervisor().tasks, ...starting], this.#o.dnsPort ?? dnsPort);
+  }
+
+  /** Makes again what a firewall's reload has flushed. */
+  async #checkFilters(): Promise<void> {
+    const { supervisor, launcher, log, allowsUnconfined } = this.#o;
+    const tasks = supervisor().tasks.filter(isFiltered);
+    let why = tasks.length > 0 && (await isFilterMissing(tasks)) ? await this.#filter([]) : null;
+    for (const task of why === null ? await unfilteredAmong(tasks.filter(isConfined)) : []) {
+      const { pid, cgroups } = launcher.locate(task);
+      const fault = pid === undefined ? null : await filterPorts(task, cgroups);
+      why ??= fault;
+    }
+    if (allowsUnconfined?.() === true) why = null;
+    if (why === this.#filterFault) return;
     this.#filterFault = why;
+    if (why === null) log.info("tenants-filtered", {});
+    else log.warn("tenants-not-filtered", { why, next: "install nftables, or tenants can reach others' resolvers and ports" });
   }
 
   async #attach({ resolver: _resolver, hosts: _hosts, ...task }: Task): Promise<Task> {
@@ -196,4 +212,11 @@ export class NodeNames {
   #resume(): Promise<void> {
     return this.#resolver.resume(this.#o.supervisor().tasks, (task) => this.#o.launcher.locate(task).pid);
   }
+}
+
+/** QEMU stays root for its disks and taps. Only its group tells whose connections it makes. */
+async function engineGroupOf({ tenant, template }: Task): Promise<Pick<Task, "engineGid">> {
+  if (tenant === null || template.vm?.engine !== "qemu" || process.getuid?.() !== 0) return {};
+  if (process.env["AETHER_VM_NETWORK"] === "isolated") return {};
+  return (await obstacleOf(runTool("setpriv", ["--version"]))) === null ? { engineGid: tenantIdOf(tenant) } : {};
 }

@@ -29,6 +29,10 @@ interface Sources extends VolumeSources {
   readonly fetchArtifact: (digest: string, signal: AbortSignal) => Promise<string>;
   readonly address: () => Promise<string>;
   readonly lackOf: (need: string) => Promise<string | null>;
+  /** Why the node must not take it, although it could. */
+  readonly refusalOf?: (assignment: Assignment) => Promise<string | null>;
+  /** Ends the tenants' processes that listen at its fixed ports. */
+  readonly evictSquatters?: (template: Assignment["template"]) => Promise<void>;
 }
 
 export class Resources {
@@ -44,13 +48,14 @@ export class Resources {
   async acquire(id: string, assignment: Assignment, signal: AbortSignal): Promise<Task> {
     const { template } = assignment;
     // A bid does not wait for a slow probe.
-    const lack = await this.#s.lackOf(runtimeNameOf(assignment));
+    const lack = (await this.#s.lackOf(runtimeNameOf(assignment))) ?? (await this.#s.refusalOf?.(assignment)) ?? null;
     if (lack !== null) throw new Error(lack);
     const account = await accountFor(assignment);
     const isOpen = account === undefined && (await opensFolder(template));
     const artifacts: Record<string, string> = {};
     for (const { digest } of artifactsOf(template)) artifacts[digest] = await this.#s.fetchArtifact(digest, signal);
     const volumes = await attachVolumes(this.#s, assignment);
+    await this.#s.evictSquatters?.(template);
     const [host, ports] = [await this.#s.address(), await this.ports.assign(id, template, {}, assignment)];
     return {
       ...assignment,
@@ -69,6 +74,7 @@ export class Resources {
 
   async renew(task: Task): Promise<Task> {
     const host = await this.#s.address().catch(() => task.host);
+    await this.#s.evictSquatters?.(task.template);
     return {
       ...(await this.#s.names.attach(task)),
       host,

@@ -32,7 +32,7 @@ export async function accountOf(user = process.env["AETHER_WORKLOAD_USER"] ?? ""
 export async function accountFor(assignment: Assignment): Promise<Account | undefined> {
   const own = tenantAccountOf(assignment);
   if (own === undefined) return assignment.template.kind === "process" ? accountOf(assignment.template.user) : undefined;
-  const why = await obstacleOf(trySwitch(own));
+  const why = await lackOfSwitch(own);
   if (why === null) return own;
   throw new Error(`this node cannot confine a tenant's process (${why}); use a container, or let an operator name its user`);
 }
@@ -40,6 +40,8 @@ export async function accountFor(assignment: Assignment): Promise<Account | unde
 /** Why no process can run as this user, or null. */
 export const lackOfUser = (user?: string): Promise<string | null> =>
   obstacleOf(accountOf(user).then((account) => account && trySwitch(account)));
+
+export const lackOfSwitch = (account: Account): Promise<string | null> => obstacleOf(trySwitch(account));
 
 const trySwitch = (account: Account) => runTool("unshare", ["--mount", "setpriv", ...switchOptions(account), "true"]);
 

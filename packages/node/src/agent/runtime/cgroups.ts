@@ -1,8 +1,8 @@
 /** Control groups of workloads, after the kernel's admin-guide/cgroup-v2.rst. Where they are is in docs/internals/runtimes.md. */
 import { spawnSync } from "node:child_process";
 import { hash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, rmdirSync, statSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { accessSync, constants, existsSync, mkdirSync, readdirSync, rmdirSync, statSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
 import type { PlacementReport } from "@aether/core/placement/report";
 import { textIn } from "../telemetry/reading.ts";
 import { processOf, sendSignal } from "./processes.ts";
@@ -65,6 +65,16 @@ function setLimits(cgroups: readonly string[], { cpuMillis, memoryBytes }: Limit
   set("memory.oom.group", 1);
   set("pids.max", pidsMax);
   return (["cpu", "memory"] as const).filter((limit) => !holds[limit]);
+}
+
+const unifiedMount = (): string => (existsSync(join(mount, "cgroup.controllers")) ? mount : join(mount, "unified"));
+
+export const canMakeUnified = (): boolean => succeeds(() => accessSync(join(unifiedMount(), "cgroup.procs"), constants.W_OK));
+
+/** The cgroup of version 2 among a task's, as nftables names it. */
+export function unifiedPlaceOf([cgroup = ""]: readonly string[]): { readonly level: number; readonly path: string } | undefined {
+  if (!cgroup.startsWith(`${unifiedMount()}/`)) return undefined;
+  return { level: relative(unifiedMount(), cgroup).split("/").length, path: relative(mount, cgroup) };
 }
 
 /** With those of the cgroups below it. */

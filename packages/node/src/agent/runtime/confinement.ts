@@ -21,13 +21,18 @@ const userFiles = ["passwd", "group"] as const;
 /** The same on every node, so that a volume that moves keeps its owner. Only an operator of the cluster can name a `user` instead. */
 export function tenantAccountOf({ tenant, template }: Pick<Assignment, "tenant" | "template">): Account | undefined {
   if (tenant === null || template.kind !== "process" || template.user !== undefined || process.getuid?.() !== 0) return undefined;
-  const uid = tenantUids.from + (hash("sha256", tenant, "buffer").readUInt32BE() % (tenantUids.to - tenantUids.from + 1));
-  return { name: null, uid, gid: uid };
+  return { name: null, uid: tenantIdOf(tenant), gid: tenantIdOf(tenant) };
 }
+
+/** Of its user and its group. */
+export const tenantIdOf = (tenant: string): number =>
+  tenantUids.from + (hash("sha256", tenant, "buffer").readUInt32BE() % (tenantUids.to - tenantUids.from + 1));
 
 export const tenantUserName = ({ tenant }: Pick<Task, "tenant">): string => `aether-${tenant}`;
 
 const dataDirOf = ({ folder }: Place): string => dirname(dirname(folder));
+/** Its /tmp and /var/tmp, as the node sees them. */
+export const tmpFolderOf = ({ folder }: Place): string => join(folder, "tmp");
 const passage = (task: Place): string => join(runPath(task), "agent", "data");
 
 /** Where root finds a path of the agent's data folder in the mount namespace of a confined task. */
@@ -36,8 +41,8 @@ export const behindPassage = (task: Place, path: string): string => join(passage
 /** Before each start. Programs such as initdb and ssh refuse a user that has no name. */
 export async function prepareConfinement(task: Task, { uid }: Account, home: string): Promise<void> {
   await mkdir(passage(task), { recursive: true, mode: 0o700 });
-  await mkdir(join(task.folder, "tmp"), { recursive: true });
-  await chmod(join(task.folder, "tmp"), 0o1777);
+  await mkdir(tmpFolderOf(task), { recursive: true });
+  await chmod(tmpFolderOf(task), 0o1777);
   const name = tenantUserName(task);
   const entries = { passwd: `${name}:x:${uid}:${uid}::${home}:/bin/sh`, group: `${name}:x:${uid}:` };
   for (const file of userFiles) {
@@ -54,7 +59,7 @@ export const confinementLines = (task: Place): readonly string[] => [
     .map(quoted)
     .map((path) => `[ ! -d ${path} ] || mount -n -t tmpfs -o ro,mode=755 hidden ${path}`),
   ...["/tmp", "/var/tmp"].map(
-    (path) => `[ ! -d ${path} ] || mount -n --bind ${quoted(behindPassage(task, join(task.folder, "tmp")))} ${path}`,
+    (path) => `[ ! -d ${path} ] || mount -n --bind ${quoted(behindPassage(task, tmpFolderOf(task)))} ${path}`,
   ),
   // Linux before 5.8 lacks the word. Others' command lines are then visible, as they are to every user.
   "mount -n -t proc -o nosuid,nodev,noexec,hidepid=invisible proc /proc 2>/dev/null || :",

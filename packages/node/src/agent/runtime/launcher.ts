@@ -40,8 +40,12 @@ export class Launcher {
     this.#dataDir = dataDir;
   }
 
-  /** Does nothing while the task runs. A program that is not found exits with 127. */
-  async start(task: Place, program: Program & { readonly limits: Limits | null }): Promise<void> {
+  /** Does nothing while the task runs. A program that is not found exits with 127. `prepare` gets its new, empty cgroups. */
+  async start(
+    task: Place,
+    program: Program & { readonly limits: Limits | null },
+    prepare?: (cgroups: readonly string[]) => Promise<unknown>,
+  ): Promise<void> {
     if ((await this.observe(task)).state === "running") return;
     const { id, folder } = task;
     const guard = await this.guardOf(id);
@@ -50,6 +54,7 @@ export class Launcher {
     // The shim overwrites this, which works on a full disk too.
     writeFileSync(join(folder, "exit.new"), "\n");
     const confinement = confine(this.#dataDir, id, program.limits);
+    if (prepare !== undefined) await prepare(confinement.cgroups);
     // Without a cgroup, a variable finds the children that have left the process group. podman has no limits, and helpers that must stay.
     const mark = confinement.cgroups.length === 0 && program.limits !== null ? randomUUID() : "";
     const environment = { ...program.environment, ...(mark !== "" && { AETHER_MARK: mark }) };

@@ -9,6 +9,7 @@ import { isConfined, tenantUserName } from "./confinement.ts";
 import { isInitShell, startCommand } from "./init.ts";
 import { execute } from "./execution.ts";
 import type { Launcher } from "./launcher.ts";
+import { filterPorts, unfilterPorts } from "./port-filter.ts";
 import { livesFunction, sendSignal } from "./processes.ts";
 import { removeTree } from "./remove-tree.ts";
 import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "./runtime.ts";
@@ -69,7 +70,9 @@ export class ProcessRuntime implements Runtime {
     if (lack !== null) throw new Error(lack);
     if (account) await handOver(task, account, this.#launcher.runFolder(task));
     if (task.isOpen) await openUp(task, this.#launcher.runFolder(task));
-    await this.#launcher.start(task, { ...asAccount(task, program), limits: template.resources });
+    // Without the filter it starts too: the node was accepted as it is, or the agent's next check raises an alert.
+    const filter = isConfined(task) ? (cgroups: readonly string[]) => filterPorts(task, cgroups) : undefined;
+    await this.#launcher.start(task, { ...asAccount(task, program), limits: template.resources }, filter);
   }
 
   observe = (task: Task): Promise<Observation> => this.#launcher.observe(task);
@@ -84,6 +87,7 @@ export class ProcessRuntime implements Runtime {
 
   async remove(task: Task): Promise<void> {
     await this.#launcher.remove(task);
+    if (isConfined(task)) await unfilterPorts(task);
     await removeTree(workFolderOf(task));
   }
 

@@ -18,6 +18,8 @@ export interface Task extends Assignment {
   readonly volumes: Readonly<Record<string, AttachedDisk>>;
   /** Of a process that does not run as the agent's user. */
   readonly account?: Account;
+  /** Of QEMU for a tenant, at its latest start: the group by which the node filters its connections. */
+  readonly engineGid?: number;
   /** Of a process of root: its children can reach its working folder as other users too. */
   readonly isOpen?: true;
   /** Of its latest start. Absent: it has the node's own resolvers. */

@@ -90,16 +90,19 @@ const resolvers = ["127.1.1.1", "127.2.2.2", "127.0.0.53"].map((host) => ({ host
 for (const address of resolvers) await once(createServer((socket) => socket.destroy()).listen(address), "listening");
 const reachedBy = (uid: number): string =>
   [till, db, api, ...resolvers]
-    .map(({ host, port }) => spawnSync("bash", ["-c", `: <>/dev/tcp/${host}/${port}`], { uid, timeout: 20_000 }).status)
+    .map(({ host, port }) => spawnSync("bash", ["-c", `: <>/dev/tcp/${host}/${port}`], { uid, gid: uid, timeout: 20_000 }).status)
     .join("");
 const [account, resolver] = [
-  { name: null, uid: tenantUids.from, gid: 0 },
+  { name: null, uid: tenantUids.from, gid: tenantUids.from },
   { address: "127.1.1.1:53", nameservers: [], files: {} },
 ];
 const confined: Partial<Task> = { account, resolver, serviceAddresses: { till: { host: till.host, ports: [] } } };
 assert.equal(await filterTenants([confined as Task], 53), null);
 assert.deepEqual([account.uid, account.uid + 1, 65_534].map(reachedBy), ["011010", "111110", "000000"]);
-assert.equal(await isFilterMissing(), false);
+const machine: Partial<Task> = { engineGid: account.gid + 1, resolver: { ...resolver, address: "127.2.2.2:53" } };
+assert.deepEqual([await isFilterMissing([confined as Task]), await isFilterMissing([machine as Task])], [false, true]);
+assert.equal(await filterTenants([machine as Task], 53), null);
+assert.equal(reachedBy(account.gid + 1), "111100");
 
 // A firewall's reload is undone.
 sh("nft flush ruleset");

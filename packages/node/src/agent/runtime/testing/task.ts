@@ -7,7 +7,9 @@ import type { Assignment } from "@aether/core/placement/assignment";
 import type { Template } from "@aether/core/workload-spec/spec";
 import { templateOf } from "@aether/core/workload-spec/testing/specs";
 import { endService } from "../cgroups.ts";
+import { isConfined } from "../confinement.ts";
 import { Launcher } from "../launcher.ts";
+import { unfilterPorts } from "../port-filter.ts";
 import type { Inputs, Task } from "../runtime.ts";
 
 export const noInputs: Inputs = { environment: {}, files: [], userData: undefined };
@@ -40,6 +42,7 @@ export const dataDirOf = (task: Task): string => dirname(dirname(task.folder));
 
 export async function disposeTask(task: Task): Promise<void> {
   await new Launcher(dataDirOf(task)).remove(task);
+  if (isConfined(task)) await unfilterPorts(task);
   endService(dataDirOf(task));
   rmSync(dataDirOf(task), { recursive: true, force: true });
 }

@@ -160,8 +160,15 @@ describe.skipIf(!canRunGuests)("QEMU", () => {
     const byNames = "wget -qO- http://api:8000/; nslookup -type=a api-r1.service.aether 10.0.2.3";
     const script = `ifconfig eth0 10.0.2.15; route add default gw 10.0.2.2; wget -qO- http://\${services:api}/; ${isRoot ? byNames : ""}`;
     const plain = guest({ command: ["sh", "-c", script], uses: ["api"], references: true });
-    const task = { ...plain, ...(await rig.addresses.attach(plain)), resolver: (await resolver.attach(plain))! };
+    const task = {
+      ...plain,
+      ...(await rig.addresses.attach(plain)),
+      resolver: (await resolver.attach(plain))!,
+      ...(isRoot && { engineGid: 54_321 }),
+    };
     await boot(newAgent(task), task);
+    const { pid } = new Launcher(dataDirOf(task)).locate(task);
+    expect(readFileSync(`/proc/${pid}/status`, "utf8")).toMatch(isRoot ? /^Gid:(?:\s54321){4}$/m : /^Gid/m);
     await exitOf(newAgent(task), task);
     expect(logOf(task)).toMatch(isRoot ? /the api\s+the api[^]*api-r1.service.aether\s+Address: 127.0.0.1/ : /the api/);
   });

@@ -46,6 +46,7 @@ export class Qemu implements Engine {
     const isIsolated = process.env["AETHER_VM_NETWORK"] === "isolated";
     const host = { hasKvm, cpuKilohertz, tap, isIsolated };
     const [loopback, forwards] = [relayedAddress(task, host), portForwards(task)];
+    const inGroup = task.engineGid === undefined ? [] : ["setpriv", `--regid=${task.engineGid}`, "--keep-groups"];
     return {
       before: [
         ...(hasKvm ? [] : ["echo aether: this node has no working KVM, so the machine is emulated"]),
@@ -53,7 +54,7 @@ export class Qemu implements Engine {
         ...(loopback === null ? [] : relayCommands({ host: task.host, forwards, target: { loopback }, connectionsMax })),
       ],
       // The user network passes the guest's queries to the first nameserver in resolv.conf.
-      command: withResolver(task, qemuCommand(task, host)),
+      command: withResolver(task, [...inGroup, ...qemuCommand(task, host)]),
       guest: { atBoot: [], powerOff: "poweroff" },
     };
   }

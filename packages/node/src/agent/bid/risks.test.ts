@@ -1,0 +1,44 @@
+import { chownSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Template } from "@aether/core/workload-spec/spec";
+import { afterAll, describe, expect, it } from "vitest";
+import { assignmentOf } from "../runtime/testing/task.ts";
+import { Risks } from "./risks.ts";
+
+const machine = mkdtempSync(join(tmpdir(), "aether-member-"));
+const memberFolder = join(machine, "aether");
+mkdirSync(memberFolder);
+symlinkSync(memberFolder, join(machine, "link"));
+if (process.getuid?.() === 0) chownSync(memberFolder, 54_321, 54_321);
+const member = String(statSync(memberFolder).uid);
+afterAll(() => rmSync(machine, { recursive: true }));
+
+const refusalOf = (template: Partial<Template>, changes = {}) =>
+  new Risks({ node: "n1", memberFolder, labels: () => ({}), ...changes }).refusalOf(assignmentOf(template), async () => null);
+const mounting = (source: string): Partial<Template> => ({ kind: "container", mounts: [{ source, path: "/m", readOnly: true }] });
+
+describe("a member's node", () => {
+  const asRoot = process.getuid?.() === 0 ? ["root", "0", "root:54322"] : [];
+  const mounts = ["/", "/proc", machine, join(memberFolder, "keys"), join(machine, "link")];
+
+  it.each([...[member, ...asRoot].map((user) => ({ user })), ...mounts.map(mounting)])(
+    "refuses what could read the cluster secret, unless an operator allows it: %#",
+    async (template) => {
+      expect(await refusalOf(template)).toMatch(/cluster secret; to accept that: aether node label n1 allow-member-access=yes$/);
+      expect(await refusalOf(template, { labels: () => ({ "allow-member-access": "yes" }) })).toBeNull();
+      expect(await refusalOf(template, { memberFolder: undefined })).toBeNull();
+    },
+  );
+
+  it("takes other users and folders, and a container whose user has the member's number", async () => {
+    const volumes = [{ name: "data", path: "/data", sizeBytes: 1, driver: "folder", owner: member } as const];
+    const templates = [
+      {},
+      { user: "54322" },
+      mounting(`${memberFolder}-data`),
+      { kind: "container", user: "0", volumes } as const,
+    ];
+    expect(await Promise.all(templates.map((template) => refusalOf(template)))).toEqual([null, null, null, null]);
+  });
+});

@@ -1,0 +1,80 @@
+/** Lets a confined process receive only at its own ports, whatever it binds: docs/internals/tenancy.md. */
+import { readlinkSync } from "node:fs";
+import { basename } from "node:path";
+import { portKey } from "@aether/core/workload-spec/needs";
+import { canMakeUnified, unifiedPlaceOf } from "./cgroups.ts";
+import { isConfined } from "./confinement.ts";
+import { runPath } from "./launcher.ts";
+import type { Task } from "./runtime.ts";
+import { obstacleOf, runTool } from "./tool.ts";
+
+/** PROC_CGROUP_INIT_INO. In another namespace, a cgroup's depth is not what its path says, and a rule would match nothing. */
+const hostNamespace = "cgroup:[4026531835]";
+const noCgroup = "the agent cannot make a cgroup of version 2";
+
+const nft = (...words: readonly string[]) => runTool("nft", words, { timeout: 20_000 });
+const tableOf = (task: Pick<Task, "folder">): string => `inet ${basename(runPath(task))}-ports`;
+const withoutTable = (table: string): string => `add table ${table}\ndelete table ${table}`;
+
+/** Why this node cannot filter ports, or null. It changes nothing. */
+export async function lackOfPortFilter(): Promise<string | null> {
+  if (!canMakeUnified() || readlinkSync("/proc/self/ns/cgroup") !== hostNamespace) return noCgroup;
+  return obstacleOf(nft("--check", rulesOf("inet aether-trial", { level: 1, path: "." }, 1, [])));
+}
+
+/** Before each start, since the rules name the cgroup by its inode. Resolves with why it could not, or null. */
+export async function filterPorts(task: Task, cgroups: readonly string[]): Promise<string | null> {
+  const place = unifiedPlaceOf(cgroups);
+  if (place === undefined) return noCgroup;
+  const own = task.template.ports.flatMap(({ name, protocol }) =>
+    task.ports[name] === undefined ? [] : `${protocol === "udp" ? "udp" : "tcp"} dport ${task.ports[name]}`,
+  );
+  const why = await obstacleOf(nft(rulesOf(tableOf(task), place, task.account?.gid ?? 0, own)));
+  // The table of its last start would pass for a filter.
+  if (why !== null) await unfilterPorts(task);
+  return why;
+}
+
+export const unfilterPorts = (task: Task): Promise<string | null> => obstacleOf(nft(withoutTable(tableOf(task))));
+
+/** A firewall that is reloaded may flush all tables. */
+export async function unfilteredAmong(tasks: readonly Task[]): Promise<readonly Task[]> {
+  const tables = tasks.length === 0 ? "" : await nft("list", "tables", "inet").catch(() => "");
+  return tasks.filter((task) => !tables.includes(tableOf(task)));
+}
+
+/** The confined tasks that listen at a port which is not theirs. */
+export async function squattersOf(port: number, protocol: string, tasks: readonly Task[]): Promise<readonly Task[]> {
+  const isOwner = ({ template, ports }: Task): boolean =>
+    template.ports.some((each) => portKey(ports[each.name] ?? 0, each.protocol) === portKey(port, protocol));
+  const suspects = tasks.filter((task) => isConfined(task) && !isOwner(task));
+  if (suspects.length === 0) return [];
+  const words = ["-Hln", protocol === "udp" ? "-u" : "-t", "--cgroup", `sport = :${port}`];
+  const cgroups = (await runTool("ss", words, { timeout: 20_000 }).catch(() => "")).split(/\s+/);
+  return suspects.filter(({ id }) => cgroups.some((cgroup) => cgroup.endsWith(`/w-${id}`)));
+}
+
+/**
+ * It looks up the socket that a packet would reach. A rule on what the process sends would miss datagrams, and handshakes by SYN cookie.
+ * The tenant's own processes may talk at any port. Their mark is set after routing and NAT, where no other rule reads it.
+ */
+function rulesOf(table: string, { level, path }: { level: number; path: string }, gid: number, own: readonly string[]): string {
+  const isTask = `socket cgroupv2 level ${level} "${path}"`;
+  return `${withoutTable(table)}
+table ${table} {
+  chain postrouting {
+    type filter hook postrouting priority 200;
+    oifname "lo" meta skgid ${gid} meta mark set ${gid}
+  }
+  chain input {
+    type filter hook input priority -10;
+    tcp flags & (syn | ack) == syn ${isTask} goto arrival
+    meta l4proto udp ct direction original ${isTask} goto arrival
+  }
+  chain arrival {
+    ${[`iifname "lo" meta mark ${gid}`, ...own].map((match) => `${match} accept`).join("\n    ")}
+    meta l4proto tcp reject with tcp reset
+    reject
+  }
+}`;
+}
