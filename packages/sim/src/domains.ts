@@ -18,9 +18,9 @@ export function makeDomains(cluster: Cluster) {
   const deployments = workloads && (plan.profile === "deployments" || plan.outages) ? new Deployments(workloads) : undefined;
   const outages = workloads && deployments && plan.outages && new Outages(workloads, deployments, plan.outages);
   const alerts = plan.agents && ["alerts", "everything"].includes(plan.profile) ? new Alerts(cluster, plan.agents) : undefined;
-  const machines = plan.agents && plan.machines && new Machines(cluster, plan.agents, plan.machines);
   const workOf = (outages ?? deployments ?? workloads)?.workOf;
-  const agents = plan.agents && !plan.machines ? new Agents(cluster, plan.agents, workOf) : undefined;
+  const agents = plan.agents && plan.profile !== "machines" ? new Agents(cluster, plan.agents, workOf) : undefined;
+  const machines = plan.agents && plan.machines && new Machines(cluster, plan.agents, plan.machines, agents?.hubs);
   return { agents, workloads, fences, deployments, alerts, machines, outages };
 }
 
@@ -31,5 +31,6 @@ export async function concludeDomains(
 ): Promise<void> {
   await fences?.conclude(settle);
   if (agents !== undefined) await settle("agents settle after the faults", () => agents.unsettled());
-  for (const part of [machines, alerts, outages, deployments, workloads]) await part?.conclude(settle);
+  // Machines come last: they set the clocks ahead, past the due times of jobs.
+  for (const part of [alerts, outages, deployments, workloads, machines]) await part?.conclude(settle);
 }

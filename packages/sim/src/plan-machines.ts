@@ -43,7 +43,7 @@ export const withMachines = <P extends { readonly seed: number; readonly agents?
   machines: drawMachines(plan.seed, off),
 });
 
-function drawMachines(seed: number, off: Off): MachinesPlan {
+export function drawMachines(seed: number, off: Off): MachinesPlan {
   const draw = makeStream(seed, "plan/machines");
   const some = (high: number): number => (draw.chance(0.25) ? 0 : draw.between(0, high));
   const computers = 3 + draw.below(4);

@@ -30,14 +30,17 @@ const slowed = <T extends object>(plan: T, times: number): T => ({
   ),
 });
 
-/** Every eighth run has an exile. It has few other faults, since each gap in a node's contact begins the hold of its ports anew. */
+/**
+ * Every eighth run has an exile, and every 200th short one. It has few other faults, since each gap in a node's contact begins the hold of
+ * its ports anew.
+ */
 export function withOutages<P extends Base>(
   plan: P,
-  options: { readonly forMs?: number; readonly everything?: boolean },
+  options: { readonly forMs?: number; readonly everything?: boolean; readonly short?: boolean },
   off: Off,
 ) {
   const draw = makeStream(plan.seed, "plan/outages");
-  const exile = off("exile", Number(plan.seed % 8 === 0)) > 0;
+  const exile = off("exile", Number(plan.seed % (options.short === true ? 200 : 8) === 0)) > 0;
   const [once, twice] = [
     [{ from: draw.between(0.25, 0.4), share: draw.between(0.3, 0.6) }],
     [0.2, 0.65].map((from) => ({ from, share: draw.between(0.05, 0.35) })),
@@ -56,7 +59,7 @@ export function withOutages<P extends Base>(
     ...(plan.agents && { agents: { ...slowed(plan.agents, times), frameFaults: plan.agents.frameFaults / times, calm: false } }),
     profile: options.everything === true ? "everything" : "outages",
     outages,
-    forMs: options.forMs ?? (exile ? 900_000 : draw.between(120_000, 240_000)),
+    forMs: options.forMs ?? (exile ? 900_000 : draw.between(120_000, 240_000) / (options.short === true ? 3 : 1)),
     tickMs: 400,
     heartbeatTicks: 2,
     electionTicks: 5,

@@ -3,6 +3,7 @@ import type { DeviceFaults } from "./disk/device.ts";
 import type { NetworkFaults } from "./net/network.ts";
 import { agentFaultKinds, besideAgents, drawAgents, hasAgents, type AgentsPlan } from "./plan-agents.ts";
 import { forAlerts } from "./plan-alerts.ts";
+import { withEverything } from "./plan-everything.ts";
 import { besideFences, drawFences, fenceFaultKinds, type FencesPlan } from "./plan-fences.ts";
 import { outageFaultKinds, withOutages, type OutagesPlan } from "./plan-outages.ts";
 import { withUpgrade, type UpgradePlan } from "./plan-upgrade.ts";
@@ -62,8 +63,8 @@ export const profiles = ["elections", "slowDisks", "overwrites", "snapshots"] as
 type AgentProfile = "agents" | "workloads" | "fences" | "deployments" | "alerts" | "machines" | "outages" | "everything";
 export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | AgentProfile | "none";
 
-/** No seed draws these profiles by itself. */
-type Asked = Partial<Record<Exclude<AgentProfile, "agents" | "workloads">, boolean>>;
+/** No seed draws these profiles by itself. `short` is a form of `everything`, with a small fleet and a minute of faults. */
+type Asked = Partial<Record<Exclude<AgentProfile, "agents" | "workloads"> | "short", boolean>>;
 
 export interface RunOptions extends Readonly<Asked> {
   readonly seed: number;
@@ -166,8 +167,9 @@ export function drawPlan(options: RunOptions): Plan {
   if (options.plan !== undefined) return pinned(options.plan, options.forMs);
   if (options.mixed === true) return withUpgrade(drawPlan({ ...options, mixed: false, agents: false }), options.forMs);
   const [{ seed }, off] = [options, leaveOut(options.without ?? [])];
-  if (options.outages === true || options.everything === true)
-    return withOutages(withWorkloads({ ...options, outages: false, everything: false }, off), options, off);
+  const outages = () => withOutages(withWorkloads({ ...options, outages: false, everything: false }, off), options, off);
+  if (options.everything === true) return withEverything(outages(), options, off);
+  if (options.outages === true) return outages();
   if (options.alerts === true) return forAlerts(withAgents({ ...options, alerts: false }, drawAgents(seed, off)), options.forMs);
   if (options.machines === true) return withMachines(withAgents({ ...options, machines: false }, drawAgents(seed, off)), off);
   const carries = options.workloads ?? (options.agents === undefined && hasWorkloads(seed));

@@ -51,6 +51,7 @@ export function commandFor({
   machines,
   outages,
   everything,
+  short,
 }: RunOptions): string {
   const parts = [`npm run sim -- --seed ${seed}`];
   if (mixed === true) parts.push("--mixed");
@@ -62,6 +63,7 @@ export function commandFor({
   if (machines === true) parts.push("--machines");
   if (outages === true) parts.push("--outages");
   if (everything === true) parts.push("--everything");
+  if (short === true) parts.push("--short");
   if (forMs !== undefined) parts.push(`--for ${forMs}`);
   if (without.length > 0) parts.push(`--without ${without.join()}`);
   if (defect !== undefined) parts.push(`--defect ${defect}`);

@@ -9,7 +9,7 @@ import { runProgram } from "./program.ts";
 
 const usage = `usage: npm run sim -- --seed N
                    [--mixed | --agents | --workloads | --fences | --deployments | --alerts | --machines | --outages | --everything]
-                   [--timeline] [--for MS] [--without KIND,KIND]
+                   [--short] [--timeline] [--for MS] [--without KIND,KIND]
                       [--defect NAME] [--pin FILE]
        npm run sim -- --plan FILE [--timeline] [--for MS]
   --seed N          which run to simulate: a whole number
@@ -21,7 +21,8 @@ const usage = `usage: npm run sim -- --seed N
   --alerts          alerts are judged and sent
   --machines        bare machines are installed, reinstalled and rescued
   --outages         routes, names and secrets go on while the members are away for minutes
-  --everything      outages, workloads, fences and alerts at once
+  --everything      outages, workloads, fences, alerts, machines, backups and restores at once
+  --short           with --everything: a small fleet and about a minute of faults
   --plan FILE       the run pinned in this file (packages/sim/regressions holds some)
   --pin FILE        write the run's plan to this new file if it is broken, to be simulated again when seeds have moved
   --found TEXT      with --pin: what was wrong, for the next reader
@@ -56,6 +57,7 @@ function parse(): Options {
       machines: { type: "boolean", default: false },
       outages: { type: "boolean", default: false },
       everything: { type: "boolean", default: false },
+      short: { type: "boolean", default: false },
       for: { type: "string" },
       without: { type: "string", default: "" },
       defect: { type: "string" },
@@ -69,6 +71,7 @@ function parse(): Options {
   const { agents, workloads, fences, deployments, alerts, machines, outages, everything } = values;
   if (values.mixed && (agents || workloads || fences || deployments || alerts || machines || outages || everything))
     throw new Error("say --mixed alone: the first release has no agents");
+  if (values.short && !everything) throw new Error("--short goes with --everything");
   if (!Number.isSafeInteger(seed) || seed < 0) throw new Error("--seed takes a whole number");
   if (forMs !== undefined && !(forMs >= 0)) throw new Error("--for takes milliseconds");
   for (const kind of without) if (!faultKinds.includes(kind as FaultKind)) throw new Error(`no fault is called ${kind}`);
@@ -85,6 +88,7 @@ function parse(): Options {
     ...(values.machines ? { machines: true } : {}),
     ...(outages ? { outages } : {}),
     ...(everything ? { everything } : {}),
+    ...(values.short ? { short: true } : {}),
     without: without as FaultKind[],
     ...(plan === undefined ? {} : { plan }),
     ...(forMs === undefined ? {} : { forMs }),

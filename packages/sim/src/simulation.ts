@@ -263,9 +263,15 @@ class Simulation {
       upgrade.resting = true;
     }
     const settle = (rule: string, wrong: () => readonly string[]): Promise<void> => {
+      cluster.world.tell("world", `waits until: ${rule}`);
       const settled = every(500, cluster.world, () => met() && wrong().length === 0);
       return this.#must(rule, limits.agents, settled, () => wrong().join("; "));
     };
+    if (this.#domains.agents !== undefined) {
+      // A restore would undo what the last checks order.
+      for (const restorer of this.#restorers) restorer.resting = true;
+      await this.#must("clients come to an end", limits.drain, () => this.#restorers.every(({ busy }) => !busy));
+    }
     await concludeDomains(this.#domains, settle);
     const loads = [...this.#clients, ...this.#restorers];
     for (const load of loads) load.resting = true;

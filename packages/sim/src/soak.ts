@@ -14,7 +14,7 @@ import { runProgram } from "./program.ts";
 
 const usage = `usage: npm run soak -- [--minutes M] [--runs N]
                        [--mixed | --agents | --workloads | --fences | --deployments | --alerts | --machines | --outages | --everything]
-                       [--from SEED] [--cores N] [--keep-going] [--record FILE]
+                       [--short] [--from SEED] [--cores N] [--keep-going] [--record FILE]
        npm run soak -- --page
   --minutes M    how long
   --runs N       how many; with --minutes, whichever is reached first
@@ -26,7 +26,8 @@ const usage = `usage: npm run soak -- [--minutes M] [--runs N]
   --alerts       only runs in which alerts are judged and sent
   --machines     only runs in which bare machines are installed
   --outages      only runs in which the members are away for minutes
-  --everything   only runs with outages, workloads, fences and alerts at once
+  --everything   only runs with outages, workloads, fences, alerts, machines, backups and restores at once
+  --short        with --everything: a small fleet and about a minute of faults
   --from SEED    the first seed (default: from the time of day, so that every soak tries other seeds)
   --cores N      runs at a time (default: all cores)
   --keep-going   do not end at the first broken run: list the seeds of all
@@ -56,6 +57,7 @@ function parse() {
       machines: flag,
       outages: flag,
       everything: flag,
+      short: flag,
       lives: text,
     },
   });
@@ -68,6 +70,7 @@ function parse() {
   const { agents, workloads, fences, deployments, alerts, machines, outages, everything } = values;
   if (values.mixed && (agents || workloads || fences || deployments || alerts || machines || outages || everything))
     throw new Error("say --mixed alone: the first release has no agents");
+  if (values.short && !everything) throw new Error("--short goes with --everything");
   const minutes = Number(values.minutes ?? Infinity);
   if (!(minutes > 0)) throw new Error("--minutes takes a number above 0");
   const runs = whole("runs", 1, 1e12, Infinity);
@@ -83,6 +86,7 @@ function parse() {
     machines: values.machines,
     outages,
     everything,
+    short: values.short,
     minutes,
     runs,
     from: whole("from", 0, 1e15, Date.now()),

@@ -1,12 +1,9 @@
 /** The agents of a run: puts boxes, hubs, operator, faults and rules together, and says what is left to settle after the faults. */
-import { agentLevel } from "@aether/core/agent-protocol/endpoint";
 import { agents } from "@aether/core/agent/state";
-import { RaiseFeatureLevel } from "@aether/core/cluster/commands";
 import { jobs } from "@aether/node/sessions/testing/job-noun";
 import type { Cluster } from "../cluster/cluster.ts";
-import { insist } from "../cluster/newcomers.ts";
 import type { AgentsPlan } from "../plan-agents.ts";
-import { clusterName, nameAt } from "../world/names.ts";
+import { nameAt } from "../world/names.ts";
 import { Box, type BoxPorts } from "./box.ts";
 import { Connection } from "./connection.ts";
 import { injectFaults } from "./faults.ts";
@@ -19,6 +16,7 @@ import { SessionRules } from "./session-rules.ts";
 import { textOf } from "./views.ts";
 
 export class Agents {
+  readonly hubs: Hubs;
   readonly #scene: Scene;
   readonly #boxes: Box[] = [];
   readonly #rules: AgentRules;
@@ -28,7 +26,7 @@ export class Agents {
   constructor(cluster: Cluster, plan: AgentsPlan, workOf?: BoxPorts["workOf"]) {
     const scene = (this.#scene = new Scene(cluster, plan));
     const rules = (this.#rules = new AgentRules(scene, this.#boxes));
-    const hubs = new Hubs(scene);
+    const hubs = (this.hubs = new Hubs(scene));
     cluster.history.onEntry = (events, index) => cluster.observe(() => rules.committed(events, index));
     this.#ports = {
       workOf,
@@ -56,7 +54,6 @@ export class Agents {
       this.#boxes.push(box);
       return box;
     };
-    insist(this.#scene.cluster, RaiseFeatureLevel.of(clusterName, { level: agentLevel }));
     new Operator(this.#scene, this.#boxes, addBox).start();
     injectFaults(this.#scene, this.#boxes, addBox);
     if (this.#scene.plan.jitter !== undefined) injectJitter(this.#scene, this.#scene.plan.jitter, this.#boxes);
@@ -65,7 +62,7 @@ export class Agents {
   /** Empty when every living agent is served and recorded, and every other one is lost or has left. */
   unsettled(): readonly string[] {
     const living = this.#boxes.filter(({ retired }) => !retired);
-    const dead = [...this.#scene.rows.all(agents)].filter(({ row }) => !row.left && !living.some(({ key }) => key === row.key));
+    const dead = this.#scene.boxRows.filter(({ row }) => !row.left && !living.some(({ key }) => key === row.key));
     return [
       ...dead.flatMap(({ id, row }) => (row.contact === "lost" ? [] : [`${id} is dead and ${row.contact}`])),
       ...living.flatMap((box) => this.#lacksOf(box).map((lack) => `${box.label} lacks ${lack}`)),

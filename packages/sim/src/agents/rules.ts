@@ -5,6 +5,7 @@ import type { Stamp } from "@aether/core/kernel/view";
 import type { Orders } from "@aether/node/agent/ports";
 import { hold } from "../checks/violation.ts";
 import { isSingleton } from "../cluster/rules.ts";
+import { isInstalled } from "../world/names.ts";
 import type { Box } from "./box.ts";
 import type { Scene } from "./scene.ts";
 import { ExpectedViews, textOf } from "./views.ts";
@@ -37,11 +38,14 @@ export class AgentRules {
   committed(events: readonly DomainEvent[], index: number): void {
     if (
       events.some(
-        ({ type }) => !/^(Setting|JobReported|Workload|Auction|Placement|Volume|Fenc|Routing|Deployment|Endpoint)/.test(type),
+        ({ type }) =>
+          !/^(Setting|JobReported|Workload|Auction|Placement|Volume|Fenc|Routing|Deployment|Endpoint|Alert|Notif|Install)/.test(
+            type,
+          ),
       )
     )
       this.views.scan(this.#scene.rows, index);
-    for (const event of events) if (/^(Agent|Job)/.test(event.type)) this.#event(event, index);
+    for (const event of events) if (/^(Agent|Job)/.test(event.type) && !isInstalled(event.id)) this.#event(event, index);
     for (const box of this.#boxes) if (events.some(({ id }) => id === box.name)) this.checkWork(box);
   }
 

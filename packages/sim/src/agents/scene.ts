@@ -1,6 +1,8 @@
 /** What the parts of a run with agents share. */
+import { agents } from "@aether/core/agent/state";
 import type { AgentsPlan } from "../plan-agents.ts";
 import type { Cluster } from "../cluster/cluster.ts";
+import { isInstalled } from "../world/names.ts";
 
 export class Scene {
   readonly cluster: Cluster;
@@ -16,6 +18,11 @@ export class Scene {
   /** The committed rows. */
   get rows() {
     return this.cluster.history.restores.world;
+  }
+
+  /** The agents of boxes. Installed machines have agents too, and rules of their own. */
+  get boxRows() {
+    return [...this.rows.all(agents)].filter(({ id }) => !isInstalled(id));
   }
 
   get hasFaults(): boolean {

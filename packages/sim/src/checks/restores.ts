@@ -6,9 +6,10 @@
 import type { Chosen } from "@aether/core/backup/plan";
 import { filesOf, observedFolder, parseThing } from "@aether/core/backup/thing-files";
 import type { DomainEvent, EventContext } from "@aether/core/kernel/event";
+import type { Noun } from "@aether/core/kernel/noun";
 import { makePlainWorld, type PlainWorld } from "@aether/core/kernel/plain-world";
 import type { Registry } from "@aether/core/kernel/registry";
-import type { World } from "@aether/core/kernel/world";
+import type { Stored, World } from "@aether/core/kernel/world";
 import { registry } from "@aether/core/registry";
 import { partOf, type RestorationRow } from "@aether/core/restoration/state";
 import type { Index } from "@aether/raft/types";
@@ -18,8 +19,17 @@ import { hold } from "./violation.ts";
 export type WantedFiles = ReadonlyMap<string, string>;
 
 export function wantedFiles(world: World): WantedFiles {
-  const files = registry.nouns.flatMap((noun) => [...world.all(noun.name)].flatMap((stored) => filesOf(noun, stored)));
+  const files = registry.nouns.flatMap((noun) => [...world.all(noun.name)].flatMap((stored) => knownFilesOf(noun, stored)));
   return new Map(files.filter(({ path }) => !path.startsWith(`${observedFolder}/`)).map(({ path, text }) => [path, text]));
+}
+
+/** A changed row is a new object, and most rows are the same at the next look. */
+const known = new WeakMap<Stored, ReturnType<typeof filesOf>>();
+
+function knownFilesOf(noun: Noun, stored: Stored): ReturnType<typeof filesOf> {
+  const files = known.get(stored) ?? filesOf(noun, stored);
+  known.set(stored, files);
+  return files;
 }
 
 /** A restore that may be applied from now on. */
@@ -124,6 +134,7 @@ export class Restores {
       const [was, is, should] = [before.get(path), after.get(path), goal.get(path)];
       if (!changes.has(thing)) hold(was === is, "a restore changes what it planned", () => `${id} at ${index} changes ${thing}`);
       if (!chosen(noun, one) || keeps.has(thing) || (touched(thing) && !changes.has(thing))) continue;
+      if (differsByDesign(thing, is, should)) continue;
       const differs = (): string => `${id} at ${index}: ${thing} is ${is ?? "gone"}, and was ${should ?? "not there"}`;
       hold(withoutReason(is) === withoutReason(should), "a restored world is the one that was backed up", differs);
     }
@@ -170,6 +181,17 @@ const cut = (thing: string): readonly [string, string] => {
   const slash = thing.indexOf("/");
   return [thing.slice(0, slash), thing.slice(slash + 1)];
 };
+
+/**
+ * A service and its releases come back through a deployment. A workload that the backup lacks is removed, but not purged, and a job that
+ * has finished does not run again.
+ */
+function differsByDesign(thing: string, is = "", should = ""): boolean {
+  if (!thing.startsWith("workload/")) return thing.startsWith("app-service/");
+  if (is.includes('"service": "')) return true;
+  if (should === "") return is.includes('"state": "removed"');
+  return is.includes('"type": "job"') && is.replace('"state": "stopped"', '"state": "running"') === should;
+}
 
 /** A drain that goes on keeps the reason it has. */
 const withoutReason = (text: string | undefined): string | undefined => text?.replace(/,\n {4}"reason": ".*"/, "");

@@ -1,5 +1,4 @@
 /** The deployments of a run: gives each box the product's entrance, puts operator and rules together, and leads through the checks at the end. */
-import { agents } from "@aether/core/agent/state";
 import { RemoveService } from "@aether/core/application/commands";
 import { services } from "@aether/core/application/state";
 import { PromoteDeployment, ResumeDeployment, RollBackDeployment } from "@aether/core/deployment/commands";
@@ -79,7 +78,7 @@ export class Deployments {
   async conclude(must: (rule: string, wrong: () => readonly string[]) => Promise<void>): Promise<void> {
     const { cluster, rows } = this.#scene;
     await must("every deployment ends, and one release serves", () => {
-      for (const { id, row } of rows.all(agents))
+      for (const { id, row } of this.#scene.boxRows)
         if (!row.left && !this.#workloads.machines.some(({ box }) => !box.retired && box.key === row.key))
           cluster.order(giveUp(id));
       const open = serviceNames.flatMap((name) => deploymentsOf(rows, name, "open"));

@@ -9,6 +9,7 @@ import { members } from "@aether/core/node/state";
 import { templateOf } from "@aether/core/placement/decide";
 import { defaultPool, pools } from "@aether/core/pool/state";
 import { hasProof, placed, wanted } from "../workloads/rows.ts";
+import { isInstalled } from "../world/names.ts";
 
 export const isSilent = (row: AgentRow | undefined): boolean => row?.contact === "suspected" || row?.contact === "lost";
 
@@ -45,7 +46,7 @@ export function strandedOn(rows: World, node: string) {
 function isMassSilence(rows: World): boolean {
   const { fenceGuardNodes, fenceGuardPercent } = rows.get(pools, "default")?.row ?? defaultPool;
   const onDuty = [...rows.all(agents)].filter(
-    ({ id, row }) => row.duty === "on-duty" && !row.revoked && !hasProof(rows, id, row.incarnation),
+    ({ id, row }) => !isInstalled(id) && row.duty === "on-duty" && !row.revoked && !hasProof(rows, id, row.incarnation),
   );
   const silent = onDuty.filter(({ row }) => isSilent(row)).length;
   return silent >= fenceGuardNodes && silent / onDuty.length > fenceGuardPercent / 100;

@@ -71,7 +71,7 @@ export class FenceOperator {
     const { rows, cluster } = this.#scene;
     const isPending = (node: string): boolean => ["requested", "acting", "unproven"].includes(this.#stateOf(node));
     for (const { name } of cluster.nodes) if (isPending(name)) cluster.order(CancelFence.of(name, because));
-    return [...rows.all(agents)].flatMap(({ id, row }) => {
+    return this.#scene.boxRows.flatMap(({ id, row }) => {
       const wasReplaced = placed(rows, { node: id, ended: null }).some(({ incarnation }) => incarnation !== row.incarnation);
       const isDown = this.#machineOf(id)?.box.process?.paused !== false;
       if (!wasReplaced && !isPending(id) && !(isDown && strandedOn(rows, id).length > 0)) return [];

@@ -133,6 +133,9 @@ export class Restorer {
 
   #choose(): Chosen {
     const keys = this.#cluster.plan.keys;
+    // The rules of the other domains rely on their pools, receivers and tokens, which a whole restore would take away.
+    if (this.#cluster.plan.profile === "everything")
+      return chosenBy(registry, ["setting", ...(this.#draw.chance(0.6) ? ["workload", "app-service"] : [])]);
     if (this.#draw.chance(0.6)) return chosenBy(registry, []);
     return chosenBy(registry, this.#draw.chance(0.5) ? ["setting"] : [`setting/k${this.#draw.below(keys)}`]);
   }

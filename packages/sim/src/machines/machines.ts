@@ -1,6 +1,4 @@
 /** The machines of a run: puts computers, faults, operator and rules together, and leads through the checks at the end. */
-import { agentLevel } from "@aether/core/agent-protocol/endpoint";
-import { RaiseFeatureLevel } from "@aether/core/cluster/commands";
 import type { MachineInventory } from "@aether/core/hardware/inventory";
 import { anInventory } from "@aether/core/hardware/testing/inventories";
 import { FailMachine, ForgetMachine, RetireMachine } from "@aether/core/machine/commands";
@@ -8,13 +6,13 @@ import type { MachineEvent } from "@aether/core/machine/events";
 import type { MachineShown } from "@aether/core/machine/shapes";
 import { showMachine } from "@aether/core/machine/show";
 import { machines } from "@aether/core/machine/state";
+import type { Hubs } from "../agents/hubs.ts";
 import { Scene } from "../agents/scene.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import { insist } from "../cluster/newcomers.ts";
 import type { AgentsPlan } from "../plan-agents.ts";
 import type { MachinesPlan } from "../plan-machines.ts";
 import { every } from "../world/every.ts";
-import { clusterName } from "../world/names.ts";
+import { isInstalled } from "../world/names.ts";
 import { Computer, type Lab } from "./computer.ts";
 import { declare, follow, operate } from "./operator.ts";
 import { MachineRules } from "./rules.ts";
@@ -28,14 +26,14 @@ export class Machines {
   readonly #computers: Computer[] = [];
   readonly #rules: MachineRules;
 
-  /** Before the first member starts. */
-  constructor(cluster: Cluster, agents: AgentsPlan, plan: MachinesPlan) {
+  /** Before the first member starts. `hubs`: those that serve boxes too. */
+  constructor(cluster: Cluster, agents: AgentsPlan, plan: MachinesPlan, hubs?: Hubs) {
     const scene = new Scene(cluster, agents);
     const rules = (this.#rules = new MachineRules(plan, this.#computers));
     this.#lab = {
       scene,
       plan,
-      wires: new Wires(scene, plan.callFaults),
+      wires: new Wires(scene, plan.callFaults, hubs),
       token: "first image",
       uses: plan.uses,
       onToken: (...shown) => rules.shows(...shown),
@@ -51,8 +49,12 @@ export class Machines {
     const { scene, plan } = this.#lab;
     const { cluster } = scene;
     const draw = cluster.stream("machines/computers");
-    cluster.history.onEntry = (events, index) => this.#committed(events as readonly MachineEvent[], index);
-    insist(cluster, RaiseFeatureLevel.of(clusterName, { level: agentLevel }));
+    const { onEntry } = cluster.history;
+    cluster.history.onEntry = (events, index) => {
+      onEntry(events, index);
+      const ours = events.filter(({ type, id }) => !type.startsWith("Agent") || isInstalled(id));
+      this.#committed(ours as readonly MachineEvent[], index);
+    };
     const prepare = (): void => void (declare(this.#lab) || cluster.world.after(500, null, "declare", prepare));
     prepare();
     for (let n = 1; n <= plan.computers; n++)

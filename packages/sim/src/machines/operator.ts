@@ -20,7 +20,7 @@ import { secretHash } from "@aether/node/agent/keys";
 import type { Computer, Lab } from "./computer.ts";
 
 const digest = `sha256:${"d".repeat(64)}`;
-const objects = fleetIn(`
+const fleet = `
 [networks.lab]
 static = { subnet = "10.0.0.0/24", first = "10.0.0.100", last = "10.0.0.119" }
 [disk_policies.ssd]
@@ -35,7 +35,9 @@ profile = "debian"
 class = "worker"
 name = "worker-{n}"
 approval = "automatic"
-`);
+`;
+/** Their agents make no bids, so beside workloads they are in a pool of their own. */
+const fleets = { alone: fleetIn(fleet), besideWorkloads: fleetIn(`${fleet}pool = "metal"\n[pools.metal]\n`) };
 const forced = { force: true, reason: "it does not answer" };
 
 /** Orders the next thing that is missing. True when nothing is. */
@@ -51,6 +53,7 @@ export function declare({ scene: { cluster, rows }, plan, token, uses }: Lab): b
       cluster.call(leader, { command, actor: { name: leader.name, role: "member" }, request: null }, () => undefined);
     return false;
   }
+  const objects = cluster.plan.workloads === undefined ? fleets.alone : fleets.besideWorkloads;
   if (rows.count(enrollmentRules) === 0)
     return missing(ApplyFleet.of("fleet", { objects, prune: false, revision: planFleet(rows, objects, false).revision }));
   return (

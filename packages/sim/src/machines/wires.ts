@@ -23,8 +23,8 @@ export class Wires {
   readonly #faults: number;
 
   /** Before the first member starts. */
-  constructor(scene: Scene, callFaults: number) {
-    [this.#scene, this.#hubs, this.#faults] = [scene, new Hubs(scene), callFaults];
+  constructor(scene: Scene, callFaults: number, hubs = new Hubs(scene)) {
+    [this.#scene, this.#hubs, this.#faults] = [scene, hubs, callFaults];
     this.#draw = scene.cluster.stream("machines/wires");
   }
 

@@ -24,11 +24,12 @@ import { runSeeds, type Outcome, upTo } from "./trial.ts";
 import { drawPlan } from "../plan.ts";
 import { runProgram } from "../program.ts";
 
-const usage = `usage: npm run mutants -- [--only NAME,NAME] [--seeds N] [--profiles NAME,NAME] [--cores N] [--record] [--page] [--list]
+const usage = `usage: npm run mutants -- [--only NAME,NAME] [--seeds N] [--profiles NAME,NAME] [--short] [--cores N] [--record] [--page] [--list]
   --only NAMES      only these mutants
   --seeds N         the seeds 1 to N are simulated on each (default 2000), up to the first that notices; one that has noticed
                     in the recorded run is tried first
   --profiles NAMES  of these seeds only those whose runs dwell on such things (elections, slowDisks, overwrites, ...)
+  --short           mutants of a profile are tried in the short form of --everything instead; not with --record
   --cores N         mutants at a time (default: all cores)
   --record          keep the results in packages/sim/results/mutants.json and show them in docs/trust.md
   --page            show what is recorded in docs/trust.md and end
@@ -55,6 +56,7 @@ function parse(): Options {
     profiles: text,
     moods: text,
     cores: text,
+    short: flag,
     record: flag,
     page: flag,
     list: flag,
@@ -67,7 +69,11 @@ function parse(): Options {
   const cores = Number(values.cores ?? availableParallelism());
   if (!Number.isSafeInteger(last) || last < 1) throw new Error("--seeds takes a whole number from 1 on");
   if (!Number.isSafeInteger(cores) || cores < 1 || cores > 256) throw new Error("--cores takes a whole number from 1 to 256");
-  const mutants = all.filter(({ name }) => only.includes(name));
+  if (values.short && values.record)
+    throw new Error("--short is not recorded: the record names seeds of each mutant's own profile");
+  const mutants = all
+    .filter(({ name }) => only.includes(name))
+    .map((mutant): Mutant => (values.short && mutant.profile !== undefined ? { ...mutant, profile: "short" } : mutant));
   const profiles = (values.profiles ?? values.moods)?.split(","); // --moods up to 0.2.0
   const seeds = upTo(last).filter((seed) => profiles === undefined || profiles.includes(drawPlan({ seed }).profile));
   if (seeds.length === 0) throw new Error(`no run up to seed ${last} dwells on ${profiles?.join(",")}`);

@@ -13,8 +13,8 @@ export interface Mutant {
   readonly notCaughtBecause: string | null;
   /** It shows only in runs with mixed versions (`versions: mixed`). */
   readonly mixed: boolean;
-  /** It shows only in runs of this profile. */
-  readonly profile?: "agents" | "workloads" | "fences" | "deployments" | "alerts" | "machines" | "outages";
+  /** It shows only in runs of this profile. "short" is the short form of `everything`, which no patch names. */
+  readonly profile?: "agents" | "workloads" | "fences" | "deployments" | "alerts" | "machines" | "outages" | "short";
   /** Path from the repository's root. */
   readonly file: string;
   /** Lines as they are, context included, and as the mutant has them. */

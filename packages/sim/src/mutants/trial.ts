@@ -42,7 +42,8 @@ export function runSeeds(
 ): Promise<Outcome> {
   return new Promise((resolve) => {
     const env = { ...process.env, NODE_COMPILE_CACHE: join(dirname(program), "compiled") };
-    const child = fork(program, [JSON.stringify({ seeds, mixed, agents: false, ...(profile && { [profile]: true }) })], {
+    const asked = { ...(profile && { [profile]: true }), everything: profile === "short" };
+    const child = fork(program, [JSON.stringify({ seeds, mixed, agents: false, ...asked })], {
       stdio: ["ignore", "ignore", "pipe", "ipc"],
       execArgv: [],
       env,

@@ -8,6 +8,7 @@ it("services go on while the members are away", { timeout: 600_000 }, async () =
 });
 
 it("a run with everything at once breaks no rule", { timeout: 600_000 }, async () => {
-  const situations = ["outages.starts", "deployments.RoutingSet", "workloads.PlacementMade", "alerts.ReceiverSet"];
-  expect(await unmetSituations({ everything: true, forMs: 40_000 }, 1, situations)).toEqual([]);
+  const work = ["outages.starts", "deployments.RoutingSet", "workloads.PlacementMade", "alerts.NotificationDelivered"];
+  const situations = [...work, "machines.MachineActivated", "backups.backups", "restorers.restored"];
+  expect(await unmetSituations({ everything: true, short: true }, 1, situations)).toEqual([]);
 });

@@ -31,6 +31,7 @@ export interface SoakRecord {
   readonly machines?: boolean;
   readonly outages?: boolean;
   readonly everything?: boolean;
+  readonly short?: boolean;
   /** The first seed, and the last that was begun. */
   readonly from: number;
   readonly to: number;
@@ -115,6 +116,9 @@ const faultNames: Readonly<Record<string, string>> = {
 /** Counted beside the faults, and none. */
 const notFaults = new Set(["faults.steps"]);
 
+const soundOf = ({ everything, short = false, runs, broken }: SoakRecord, isShort: boolean): number =>
+  everything === true && short === isShort ? runs - broken.length : 0;
+
 /** The block "soak" of docs/trust.md. */
 export function soakPage(records: readonly SoakRecord[]): string {
   if (records.length === 0) return "No run is recorded yet.";
@@ -140,6 +144,8 @@ export function soakPage(records: readonly SoakRecord[]): string {
     ["entries applied", counts["history.applied"] ?? 0],
     ["elections won", counts["history.elections"] ?? 0],
     ["runs with the profile `fences`", total((record) => (record.fences === true ? record.runs : 0))],
+    ["sound runs with the profile `everything`, at full length", total((record) => soundOf(record, false))],
+    ["sound runs with the profile `everything`, in its short form", total((record) => soundOf(record, true))],
     ["placements ended by a fence", counts["workloads.PlacementFenced"] ?? 0],
     ["client requests", asked],
     ["member states compared at the same index", counts["history.compared"] ?? 0],

@@ -25,6 +25,7 @@ export interface SoakOptions {
   readonly machines?: boolean;
   readonly outages?: boolean;
   readonly everything?: boolean;
+  readonly short?: boolean;
   readonly onBroken?: (simulation: BrokenRun) => void;
 }
 
@@ -40,9 +41,10 @@ const resourceLimits = { maxYoungGenerationSizeMb: 64 };
 
 const profiles = ["everything", "outages", "machines", "alerts", "deployments", "fences", "workloads", "agents"] as const;
 
-export function runOf(seed: number, options: Pick<SoakOptions, "mixed" | (typeof profiles)[number]>): RunOptions {
+export function runOf(seed: number, options: Pick<SoakOptions, "mixed" | "short" | (typeof profiles)[number]>): RunOptions {
   const profile = profiles.find((name) => options[name] === true);
-  return profile === undefined ? { seed, mixed: options.mixed ?? false } : { seed, [profile]: true };
+  if (profile === undefined) return { seed, mixed: options.mixed ?? false };
+  return { seed, [profile]: true, ...(options.short === true && { short: true }) };
 }
 
 export class Soak {
@@ -94,6 +96,7 @@ export class Soak {
       ...(this.#options.machines === true ? { machines: true } : {}),
       ...(this.#options.outages === true ? { outages: true } : {}),
       ...(this.#options.everything === true ? { everything: true } : {}),
+      ...(this.#options.short === true ? { short: true } : {}),
       from: this.#options.from,
       to: this.#next - 1,
       runs: this.#runs,

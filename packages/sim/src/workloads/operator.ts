@@ -11,6 +11,7 @@ import { DeclareWorkload, RemoveWorkload, RestartWorkload, StartWorkload, StopWo
 import type { Scene } from "../agents/scene.ts";
 import { insist } from "../cluster/newcomers.ts";
 import type { WorkloadsPlan } from "../plan-workloads.ts";
+import { isInstalled } from "../world/names.ts";
 import { placed, wanted } from "./rows.ts";
 import { drawSpec, singletonOnEach, tenant, workloadNames } from "./specs.ts";
 
@@ -64,6 +65,7 @@ export function operate(scene: Scene, { ordersPerS, preemption, biddersMax }: Wo
     send(
       scene.rows
         .by(agents, "contact", "lost")
+        .filter(({ id }) => !isInstalled(id))
         .slice(0, 1)
         .map(({ id }) => giveUp(id)),
     ),

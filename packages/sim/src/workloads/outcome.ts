@@ -7,6 +7,7 @@ import { defaultPool, pools } from "@aether/core/pool/state";
 import { volumes } from "@aether/core/volume/state";
 import type { WorkloadSpec } from "@aether/core/workload-spec/spec";
 import { workloads, type WorkloadRow } from "@aether/core/workload/state";
+import { isInstalled } from "../world/names.ts";
 import type { Machine } from "./machine.ts";
 import { downOf, idsOf, isWithinQuota, mayOverlap, memoryOf, placed, serves, slotsOf, takesWork, type Placed } from "./rows.ts";
 import { hasProgram, roomOf, tenant } from "./specs.ts";
@@ -53,7 +54,9 @@ export class Outcome {
         Array.from(rows.all(name), ({ id }) => `${name}/${id}`),
       ),
       ...sums.filter((sum) => Object.values(sum).some((amount) => amount !== 0)).map((sum) => JSON.stringify(sum)),
-      ...[...rows.all(agents)].filter(({ row }) => row.duty === "draining").map(({ id }) => `the drain of ${id}`),
+      ...[...rows.all(agents)]
+        .filter(({ id, row }) => row.duty === "draining" && !isInstalled(id))
+        .map(({ id }) => `the drain of ${id}`),
       ...this.#machines.flatMap(({ box, records }) =>
         box.retired ? [] : Array.from(records.keys(), (id) => `the record of ${id}`),
       ),

@@ -1,5 +1,4 @@
 /** The workloads of a run: puts machines, operator, rules and the faults of auctions together, and leads through the checks at the end. */
-import { agents } from "@aether/core/agent/state";
 import { StopWorkload } from "@aether/core/workload/commands";
 import { workloads } from "@aether/core/workload/state";
 import type { Box, BoxWork, WorkHost } from "../agents/box.ts";
@@ -66,7 +65,7 @@ export class Workloads {
       [...rows.all(workloads)].filter(({ row }) => row.wanted === "running" && row.spec.schedule !== undefined);
     const runs = counts["WorkloadRunDue"];
     await must("all that fits runs, and nothing else", () => {
-      for (const { id, row } of rows.all(agents))
+      for (const { id, row } of this.scene.boxRows)
         if (!row.left && !this.machines.some(({ box }) => !box.retired && box.key === row.key)) cluster.order(giveUp(id));
       const resting = schedules().filter(({ row }) => isBetweenRuns(row) && counts["WorkloadRunDue"] === runs);
       return [...outcome().gaps(), ...resting.map(({ id }) => `${id} does not come due`)];
