@@ -101,7 +101,10 @@ describe("backups pushed to a git server of a company", () => {
 
   it("are named by whoever destroys the cluster: they stay, and so does the secret that opens them", async () => {
     const secret = readFileSync(join(operator.clusterFolder, "secret"), "utf8");
+    expect((await run("cluster destroy --dry-run")).stderr).toBe("");
+    await run("settings set app/late 1");
     const gone = await run("cluster destroy --yes");
+    expect(gone.stderr).toContain("the newest backup that stays lacks 1 change;");
     expect(gone.stdout).toContain(`its backups stay, with all settings in them:\n  ${server.url}a.git\n`);
     const kept = join(operator.home, "secrets", /cluster_secret = "\$\{secrets:(\S+)\}"/.exec(gone.stderr)?.[1] ?? "unnamed");
     expect(gone.stderr).toContain(`the cluster secret is kept in ${kept};`);

@@ -22,6 +22,7 @@ import { localAgentProvider, localProvider, withClusterLock } from "../provider/
 import { provider } from "../provider/provider-call.ts";
 import { countDoomedAgents } from "./doomed-agents.ts";
 import { doomedBalancers } from "./doomed-balancers.ts";
+import { doomedChanges } from "./doomed-changes.ts";
 import { doomedWork } from "./doomed-work.ts";
 
 /** `aether cluster destroy [NAME]`. Interrupted, it is finished by running it again: the journal goes last. */
@@ -37,6 +38,8 @@ export const run: Run = async (call, shell) => {
   const folder = clusterFolder(shell.home, name, journal?.settings.dataDir ?? null);
   const agents = Math.max(journal?.agents ?? 0, await countDoomedAgents(shell, name, journal));
   const work = call.switched("yes") || call.switched("dry-run") ? "" : await doomedWork(shell.home, name);
+  if ((journal?.settings.backup?.remote ?? journal?.settings.backup?.path) != null)
+    shell.err(await doomedChanges(shell.home, name));
   const hosts = (journal?.identity == null ? (plan ?? journal) : journal)?.hosts;
   if (hosts !== undefined) {
     const { path = null, remote = null } = (journal ?? plan)?.settings.backup ?? {};

@@ -1,4 +1,5 @@
 /** The commands of jobs on volumes. They stand here because they read placements and catalogs. */
+import { agents } from "../agent/state.ts";
 import { noReservation, plus } from "../bid/protocol.ts";
 import { isSettled } from "../generation/state.ts";
 import { reject, type Decision, type Rejection } from "../kernel/command.ts";
@@ -7,7 +8,7 @@ import { sees } from "../kernel/tenancy.ts";
 import { isNewer } from "../kernel/view.ts";
 import type { World } from "../kernel/world.ts";
 import { actorRefusal } from "../operator/decide.ts";
-import { candidateOf, mismatch } from "../scheduler/eligibility.ts";
+import { candidateOf, ineligibility, mismatch } from "../scheduler/eligibility.ts";
 import { instancesOf, type Workload } from "../scheduler/instances.ts";
 import { accountOf, quotaExcess } from "../scheduler/ledger.ts";
 import { answers, workloadOfVolume } from "../scheduler/replicas.ts";
@@ -21,7 +22,7 @@ import type { JobTask, Outcome } from "../volume-job/shapes.ts";
 import { isOpen, parentOf, replacesData, usesRepository, volumeJobs, type VolumeJob } from "../volume-job/state.ts";
 import { VolumeReplicaDropped } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
-import { award, dispatchOf } from "./dispatch.ts";
+import { award, dispatchOf, isTooOld } from "./dispatch.ts";
 import * as events from "./events.ts";
 import { isShared } from "../workload-spec/storage.ts";
 import { cancellation, jobId, jobsOf, request, reviewVolume } from "./review.ts";
@@ -105,6 +106,8 @@ function taskRefusal(world: World, workload: Workload, id: string, task: JobTask
     return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
   const readers = replacesData(task) ? readerRefusal(world, [world.get(volumes, id) ?? []].flat()) : null;
   if (readers !== null) return readers;
+  const old = replacesData(task) && isShared(row?.driver ?? "") ? oldAgentRefusal(world, workload, id) : null;
+  if (old !== null) return old;
   if (task.kind === "restore") return restoreRefusal(world, workload, id, task.node);
   if (!needsData(task)) return null;
   if (row?.wanted !== "kept") return reject("conflict", `volume ${id} is being deleted`);
@@ -118,6 +121,25 @@ function taskRefusal(world: World, workload: Workload, id: string, task: JobTask
   return snapshots.filter(({ scheduled }) => !scheduled).length < ownSnapshotsMax
     ? null
     : reject("too_large", `${id} has ${ownSnapshotsMax} snapshots`, `first: aether volume remove ${id} --snapshot NAME`);
+}
+
+/** It would not finish a swap that a crash has cut short: it would write to the old data, which the next agent then replaces. */
+function oldAgentRefusal(world: World, { row: { spec } }: Workload, id: string): Rejection | null {
+  for (const { id: node } of world.all(agents)) {
+    const candidate = candidateOf(world, node);
+    if (
+      candidate !== undefined &&
+      isTooOld(world, node) &&
+      answers(world, node) &&
+      ineligibility(candidate, spec.constraints) === null
+    )
+      return reject(
+        "conflict",
+        `${node} could get ${id}, and its agent is older than 0.4.0`,
+        `upgrade it, or: aether node drain ${node}`,
+      );
+  }
+  return null;
 }
 
 function restoreRefusal(

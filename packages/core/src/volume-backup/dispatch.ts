@@ -51,7 +51,7 @@ function firstInLine(world: World, instance: string): VolumeJob | undefined {
   return open.toSorted((a, b) => rank(a) - rank(b) || a.row.requested.index - b.row.requested.index)[0];
 }
 
-const isTooOld = (world: World, node: string): boolean =>
+export const isTooOld = (world: World, node: string): boolean =>
   (world.get(agents, node)?.row.report?.state.level ?? 0) < VolumeJobOrdered.level;
 
 /** An instance needs all its volumes on one node. */

@@ -257,6 +257,17 @@ describe("a restore", () => {
     expect(shown(m, await ask(m, { kind: "backup" })).state).toBe("running");
   });
 
+  it("of a shared volume is refused while an agent that cannot finish it could get the volume", async () => {
+    const m = await running();
+    await m.run("web", { backup: policy }, { singleton: true, volumes: [{ ...plain, driver: "shared" }] });
+    const request = () => refusal(m, "RequestVolumeJob", "web.0.data", { task: restore });
+    m.join("a3");
+    m.reportAgent("a3", { level: 3 });
+    expect(request()).toBe("conflict: a3 could get web.0.data, and its agent is older than 0.4.0");
+    await m.order("DrainAgent", "a3");
+    expect(request()).toBe("ok");
+  });
+
   it("binds a volume that is only declared", async () => {
     const m = await running();
     m.box("a1").lacks = m.box("a2").lacks = { process: "not yet" };

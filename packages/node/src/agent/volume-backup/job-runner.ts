@@ -27,7 +27,7 @@ import type { Instances, Job } from "./job.ts";
 import { list, verify } from "./repository.ts";
 import { Restic } from "./restic.ts";
 import { restore } from "./restore.ts";
-import { whileRoomLasts } from "./room.ts";
+import { roomIn, whileRoomLasts } from "./room.ts";
 import { secretOf } from "./secrets.ts";
 import { rollBack, snapshot } from "./snapshots.ts";
 
@@ -162,11 +162,11 @@ export class JobRunner {
       outcome: {},
       driver: () => p.driver(order),
       notes: async () => new DataNotes(await this.#locate()),
-      withRoom: async (work) =>
-        // There a copy has a size of its own, in a pool.
-        order.driver === "zfs" || order.driver === "lvm"
-          ? work(signal)
-          : whileRoomLasts(dirname((await this.#locate()).place), (full) => work(AbortSignal.any([signal, full]))),
+      withRoom: async (work) => {
+        const { disks, place } = await this.#locate();
+        const measure = () => disks.poolRoom?.() ?? roomIn(dirname(place));
+        return whileRoomLasts(measure, (full) => work(AbortSignal.any([signal, full])));
+      },
       restic: (own = signal) =>
         Restic.open({
           repository: order.policy.repository ?? { location: "" },

@@ -317,7 +317,12 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
       await node.run({ kind: "snapshot", name: "two" }),
       await node.run({ kind: "rollback", name: "one" }, { swap: { generation: 1, index: 5 } }),
     ];
-    for (const { fault } of faults) expect(fault).toMatch(/^the copy would leave less than 400/);
+    fs.rmSync(low);
+    // A driver with a pool, whose snapshots copy nothing.
+    const poolRoom = () => Promise.resolve({ freeBytes: 1, totalBytes: 4_096_000 });
+    Object.assign(node.driver, { poolRoom, takeSnapshot: () => Promise.resolve() });
+    faults.push(await node.run({ kind: "snapshot", name: "three" }));
+    for (const { fault } of faults) expect(fault).toMatch(/^it would leave less than 400/);
     expect([node.read(), faults[1]?.snapshots, fs.existsSync(`${node.data}@scratch`)]).toEqual(["second", ["one"], false]);
   });
 

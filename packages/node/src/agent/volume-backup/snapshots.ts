@@ -8,6 +8,8 @@ import type { Job } from "./job.ts";
 export async function snapshot(job: Job, name = nameOf(job)): Promise<void> {
   const { volume, expired } = job.order;
   const driver = await job.driver();
+  // One that copies nothing still keeps all that is overwritten from now on. The schedule's may make room by replacing its oldest.
+  if (expired.length === 0) await job.withRoom(() => Promise.resolve());
   job.outcome.snapshot = { name, consistency: await takeSnapshot(job, name) };
   for (const old of expired) await driver.deleteSnapshot(volume, old);
 }

@@ -6,6 +6,7 @@ import { createRequire } from "node:module";
 import { attachVolumes, deleteVolume } from "../../agent/resources/volumes.ts";
 import { LvmDriver } from "../../agent/runtime/disks/lvm.ts";
 import { NfsDriver } from "../../agent/runtime/disks/nfs.ts";
+import type { DiskDriver } from "../../agent/runtime/runtime.ts";
 import { keepsSnapshots } from "../../agent/runtime/disks/testing/content-story.ts";
 import { ZfsDriver } from "../../agent/runtime/disks/zfs.ts";
 import { Runtimes } from "../../agent/runtime/list.ts";
@@ -17,10 +18,22 @@ import { emptyView } from "../../agent/view.ts";
 globalThis.require = createRequire(import.meta.url);
 const { backsUpAndRestores } = await import("../../agent/volume-backup/testing/backup-story.ts");
 
+async function seesItsPoolFill(driver: DiskDriver): Promise<void> {
+  const freeMiB = async () => ((await driver.poolRoom?.())?.freeBytes ?? 0) / MiB;
+  const { path } = await driver.attach("filler", 32 * MiB, "folder");
+  const before = await freeMiB();
+  sh(`dd if=/dev/urandom of=${path}/file bs=1M count=8 conv=fsync`);
+  await driver.takeSnapshot("filler", "synced");
+  const taken = before - (await freeMiB());
+  assert.ok(taken > 7 && taken < 16, `8 MiB took ${taken} of ${before}`);
+  await driver.delete("filler");
+}
+
 async function zfs(): Promise<void> {
   sh("mkdir -p /var/lock /run/lock; zfs-fuse --no-kstat-mount --pidfile /run/zfs.pid >/dev/null 2>&1; truncate -s 512M /tmp/zfs");
   await untilMatch(() => sh("zpool list || :"), /no pools/);
   sh("zpool create tank /tmp/zfs");
+  await seesItsPoolFill(new ZfsDriver("tank"));
   await keepsSnapshots(new ZfsDriver("tank"));
   await backsUpAndRestores(new ZfsDriver("tank"), "zfs", true);
 }
@@ -46,6 +59,7 @@ async function lvm(): Promise<void> {
 async function lvmThin(): Promise<void> {
   sh(`truncate -s 256M /tmp/thin; vgcreate lean $(losetup --find --show /tmp/thin)
     echo 'global { thin_check_executable = "" }' >>/etc/lvm/lvm.conf; lvcreate --thin -L 128M lean/pool`);
+  await seesItsPoolFill(new LvmDriver("lean/pool"));
   await keepsSnapshots(new LvmDriver("lean/pool"));
 }
 

@@ -19,8 +19,15 @@ export interface OpenSnapshot extends Disk {
 /** Runs `work` while no process of the instance can write. The signal ends the work when the pause is over. */
 export type Hold = (work: (over?: AbortSignal) => Promise<void>) => Promise<void>;
 
+export interface Room {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
 /** Run one step at a time for a volume. Each can be repeated after a crash. */
 export interface VolumeContent {
+  /** Of a driver whose volumes share a pool. Null: each copy has its room from the beginning. */
+  poolRoom?(): Promise<Room | null>;
   /** The state of one moment. A name that exists stays as it is. Only a driver that has to copy calls `hold`. */
   takeSnapshot(id: string, name: string, hold?: Hold): Promise<void>;
   /** The oldest first. */

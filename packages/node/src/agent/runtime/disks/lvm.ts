@@ -3,7 +3,7 @@ import { mkdir, readFile, rmdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { Disk, DiskDriver } from "../runtime.ts";
 import { obstacleOf, runTool } from "../tool.ts";
-import { checkedName, noData, noSnapshot, oldestFirst, slow, type OpenSnapshot, type Snapshot } from "./content.ts";
+import { checkedName, noData, noSnapshot, oldestFirst, slow, type OpenSnapshot, type Room, type Snapshot } from "./content.ts";
 import { checkType, copyDevice, wholeMiB } from "./shape.ts";
 
 interface LogicalVolume {
@@ -62,6 +62,15 @@ export class LvmDriver implements DiskDriver {
   async delete(id: string): Promise<void> {
     const snapshots = (await this.listSnapshots(id)).map(({ name }) => snapshotOf(id, name));
     await this.#remove(restoredOf(id), ...snapshots, nameOf(id), draftOf(id));
+  }
+
+  async poolRoom(): Promise<Room | null> {
+    if (!this.#pool) return null;
+    const columns = ["--separator", "|", "--options", "lv_size,data_percent"];
+    const row = await lvm("lvs", "--noheadings", "--units", "b", ...columns, `${this.#group}/${this.#pool}`);
+    // An inactive pool tells no percentage.
+    const [, bytes, percent] = /(\d+)B\|([\d.]+)/.exec(row) ?? [];
+    return bytes === undefined ? null : { freeBytes: Number(bytes) * (1 - Number(percent) / 100), totalBytes: Number(bytes) };
   }
 
   /** The device mapper freezes a mounted file system for the moment. Outside a thin pool a snapshot gets room for every block. */

@@ -11,6 +11,7 @@ import {
   noSnapshot,
   slow,
   type OpenSnapshot,
+  type Room,
   type Snapshot,
 } from "./content.ts";
 import { copyTree } from "./folder-content.ts";
@@ -58,6 +59,11 @@ export class ZfsDriver implements DiskDriver {
   async delete(id: string): Promise<void> {
     const ours = (await this.datasets()).filter((name) => name.startsWith(this.datasetOf(id, "")) && !name.includes(":aside-"));
     for (const dataset of [...ours, this.datasetOf(id)]) await this.destroy(dataset);
+  }
+
+  async poolRoom(): Promise<Room> {
+    const [freeBytes, usedBytes] = [await property("available", this.#parent), await property("used", this.#parent)];
+    return { freeBytes: Number(freeBytes), totalBytes: Number(freeBytes) + Number(usedBytes) };
   }
 
   async takeSnapshot(id: string, name: string): Promise<void> {
