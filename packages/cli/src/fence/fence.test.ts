@@ -14,7 +14,7 @@ import { refused } from "../shell/failure.ts";
 import { parseCommandLine } from "../shell/parse.ts";
 import { painter, type Shell } from "../shell/shell.ts";
 import { confirmOff } from "./confirm.ts";
-import { fenceHeld } from "./fence.ts";
+import { fenceHeld, requireProof } from "./fence.ts";
 import { requireUsable, wrongSwitches } from "./levels.ts";
 import { levelsFacts, renderFences } from "./text.ts";
 
@@ -99,6 +99,12 @@ describe("the command line", () => {
 });
 
 describe("a fence", () => {
+  it("by the lease is no success while a singleton runs on", async () => {
+    const proven = { ...(await Site.start()).fence("a1"), proof: { by: "lease", evidence: "", at: 0 } } as const;
+    expect(() => requireProof(proven)).not.toThrow();
+    expect(() => requireProof({ ...proven, runsOn: ["db.0"] })).toThrow("db.0 may still run there");
+  });
+
   it("needs a person from its first failed round to its proof, and keeps the evidence from tenants", async () => {
     const site = await Site.start();
     site.must("SetFenceLevels", "a1", { levels: [ipmi] });

@@ -24,17 +24,29 @@ export const run: Run = (call, shell) => {
     throw usage("name either a node or --held POOL", "see: aether fence start --help");
   if (pool !== undefined) return withFences(call, shell, (api) => fenceHeld(api, pool, call, shell));
   return withNode(call, shell, async (api, node) => {
-    const { state, contact } = await readFence(api, node);
+    const { state, contact, runsOn } = await readFence(api, node);
     const carried = counted((await readCarried(api, node)).instances.length, "instance");
-    if (state !== "proven")
+    if (state !== "proven" || runsOn !== undefined)
       await confirmByName(shell, `this cuts the power of ${node} (${contact}, ${carried})`, node, call.switched("yes"));
     const { index } = await post(api, apiPaths.fences.request(node), { body });
     if (call.switched("detach")) return printResult(call, shell, { node, index }, `the fence of ${node} is requested`);
     const fence = await followFence(api, node, index, call, shell);
-    if (fence.proof === null) throw new Failure(exit.failed, `${node} is not proven off: ${fence.status}`, nextText(fence));
+    requireProof(fence);
     printResult(call, shell, fence, [`${node} is fenced`, nextText(fence)].filter(Boolean).join("; "));
   });
 };
+
+/** A script, or a person in a hurry, takes success for "nothing writes there any more". */
+export function requireProof(fence: FenceShown): void {
+  const { node, proof, status, runsOn } = fence;
+  if (proof === null) throw new Failure(exit.failed, `${node} is not proven off: ${status}`, nextText(fence));
+  if (runsOn !== undefined)
+    throw new Failure(
+      exit.failed,
+      `${node} is not proven off: only its lease has ended, and ${some(runsOn)} may still run there`,
+      `give it a switch that works and fence it again; or switch it off, then: aether fence confirm ${node} --because TEXT`,
+    );
+}
 
 export async function fenceHeld(api: Api, pool: string, call: Invocation, shell: Shell): Promise<void> {
   const held = (await allItems(api, fencesRoute, {})).items.filter((each) => each.hold?.hold === "pool" && each.pool === pool);
@@ -63,7 +75,7 @@ export async function fenceHeld(api: Api, pool: string, call: Invocation, shell:
   if (call.switched("detach")) return printResult(call, shell, { fences: asked }, `requested ${counted(asked.length, "fence")}`);
   const fences: FenceShown[] = [];
   for (const { node, index } of asked) fences.push(await followFence(api, node, index, call, shell));
-  const unproven = fences.filter(({ proof }) => proof === null).map(({ node }) => node);
+  const unproven = fences.filter(({ proof, runsOn }) => proof === null || runsOn !== undefined).map(({ node }) => node);
   printResult(call, shell, { fences }, `fenced ${fences.length - unproven.length} of ${counted(held.length, "node")}`);
   if (unproven.length > 0) throw new Failure(exit.failed, `not proven off: ${some(unproven)}`, "see: aether fence list");
 }

@@ -79,6 +79,16 @@ describe("while one operator restarts a member", () => {
   });
 });
 
+it("a member that is being shut down makes no quorum for one that speaks, but does for the fence of a silent one", () => {
+  const bench = switchable(3);
+  bench.try({ type: "ShutDownNode", id: "n3", force: true, reason: "moving" });
+  const asked = [begin("n2", "replace"), { type: "RequestPower", id: "n2", action: "off" }];
+  for (const command of asked)
+    expect(bench.try(command, other)).toMatchObject({ message: expect.stringContaining("1 of 3 members are left") });
+  contact(bench, "n2", "lost");
+  expect(bench.outcome({ type: "RequestFence", id: "n2", because: "dead" }, other)).toEqual(["FenceRequested"]);
+});
+
 it("a power switch holds the budget until the member is seen to be off", () => {
   const bench = switchable(5);
   bench.try({ type: "RequestPower", id: "n2", action: "off" });

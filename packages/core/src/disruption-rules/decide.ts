@@ -6,6 +6,7 @@ import { quorumShortfall } from "../fence/guards.ts";
 import { reject } from "../kernel/command.ts";
 import type { Controller } from "../kernel/controller.ts";
 import type { World } from "../kernel/world.ts";
+import { machines } from "../machine/state.ts";
 import { members } from "../node/state.ts";
 import { actorRefusal } from "../operator/decide.ts";
 import { powers } from "../power/state.ts";
@@ -40,14 +41,16 @@ function isOver(world: World, { purpose, node }: DisruptionRow): boolean {
   if (node === null) return runningRotation(world)?.phase !== "retiring";
   const member = world.get(members, node)?.row;
   if (member === undefined || member.left) return true;
-  if (purpose === "reboot") return world.countBy(nodeReboots, "down", node) === 0;
   // Once the rows show that it is off, the quorum's rule counts it as missing.
-  return purpose === "power" && (world.countBy(powers, "down", node) === 0 || member.contact !== "reachable");
+  const speaks = member.contact === "reachable";
+  const goesToRescue = speaks && world.by(machines, "node", node).some(({ row }) => row.reboot !== null);
+  if (purpose === "reboot") return world.countBy(nodeReboots, "down", node) === 0 && !goesToRescue;
+  return purpose === "power" && (world.countBy(powers, "down", node) === 0 || !speaks);
 }
 
 export const disruptionController: Controller = {
   name: "disruptions",
-  watches: [disruptions.name, members.name, powers.name, nodeReboots.name, rotations.name],
+  watches: [disruptions.name, members.name, powers.name, nodeReboots.name, rotations.name, machines.name],
   reconcile: (world, _wakeup, now) => {
     const row = disruptionOf(world);
     return row !== undefined && (now >= row.until || isOver(world, row))

@@ -5,11 +5,13 @@ import { disruptionFields } from "./events.ts";
 
 const id = matching(/^members$/, "members");
 
+export const disruptionMsMax = 86_400_000;
+
 /** Reboots, power switches and rotations take the budget in the entry that orders them. */
 export const disruptionRequest = {
   purpose: Schema.Literals(["restart", "upgrade", "replace"]),
   node: NodeName,
-  forMs: between(1_000, 86_400_000),
+  forMs: between(1_000, disruptionMsMax),
   process: disruptionFields.process,
 };
 

@@ -2,7 +2,7 @@
 import { agents, isGone } from "../agent/state.ts";
 import { theCluster } from "../cluster/state.ts";
 import { noSuchNode } from "../fencing/decide.ts";
-import { isNode } from "../fencing/state.ts";
+import { isNode, levelsOf } from "../fencing/state.ts";
 import { reject } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
 import { PlacementAbandoned } from "../placement/events.ts";
@@ -18,7 +18,9 @@ export const fenceRules = [
   RequestFence.decidedBy((world, { id, because }, { at }) => {
     if (!isNode(world, id)) return noSuchNode(id);
     const row = world.get(fences, id)?.row;
-    if (row?.state === "proven" || (row?.state === "acting" && row.cause === "operator")) return { events: [] };
+    const isWorthSwitching = outlastsProof(world, id) && levelsOf(world, id).some(({ type }) => type !== "lease");
+    if ((row?.state === "proven" && !isWorthSwitching) || (row?.state === "acting" && row.cause === "operator"))
+      return { events: [] };
     const held = new Guards(world).holdOf(id, "operator");
     if (held === null) return { events: [requested(world, id, "operator", because, at)] };
     const hint = held.hold === "lock" ? `unlock it first: aether fence unlock ${id}` : "bring the other members back first";

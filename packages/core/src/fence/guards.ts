@@ -8,6 +8,7 @@ import { currentGeneration, generations } from "../generation/state.ts";
 import type { Stored, World } from "../kernel/world.ts";
 import { mayVote } from "../node/quorum.ts";
 import { joinedMembers, members } from "../node/state.ts";
+import type { Duty } from "../node/transitions.ts";
 import { placements } from "../placement/state.ts";
 import { poolAmong, poolOf, rulesOf, selectingPools } from "../pool/state.ts";
 import type { Cause } from "./events.ts";
@@ -26,8 +27,11 @@ export function quorumShortfall(world: World, node: string, absence: Absence): s
   const voters = joinedMembers(world).filter(mayVote);
   const disruption = disruptionBeside(world, node);
   const isAway = (name: string): boolean => name === disruption?.node || isFencedOff(world, name) || isGoingDown(world, name);
+  // One that is being shut down loses its vote as soon as the others seem to be a quorum, which they do until this node is missed.
+  const speaks = world.get(members, node)?.row.contact === "reachable";
+  const keepsVote = (duty: Duty): boolean => duty !== "joining" && !(speaks && duty === "shutting-down");
   const left = voters.filter(
-    ({ name, duty, contact }) => name !== node && duty !== "joining" && contact === "reachable" && !isAway(name),
+    ({ name, duty, contact }) => name !== node && keepsVote(duty) && contact === "reachable" && !isAway(name),
   );
   if (left.length >= votersNeeded(voters.length - 1, absence)) return null;
   const cause = disruption?.node ? `; ${describeDisruption(disruption)}` : "";

@@ -45,6 +45,8 @@ export const FenceShown = named(
     instances: Schema.Array(Text),
     /** Singletons wait for a statement about a box that had this name before. */
     earlierBox: Schema.Boolean,
+    /** Singletons that may still run there, because the proof is by the lease. */
+    runsOn: Schema.optionalKey(Schema.Array(Text)),
   }),
 );
 export type FenceShown = typeof FenceShown.Type;

@@ -5,7 +5,7 @@ import type { World } from "../kernel/world.ts";
 import { isTiedByData } from "../placement/decide.ts";
 import { endsByFence, placements, type PlacementRow } from "../placement/state.ts";
 import { hasLeft, poolOfNode, progressOf, strandedProgress } from "./progress.ts";
-import { contactOf, incarnationOf, startOf } from "./review.ts";
+import { contactOf, incarnationOf, runningOn, startOf } from "./review.ts";
 import type { FenceShown, LevelsShown } from "./shapes.ts";
 import { fences } from "./state.ts";
 
@@ -33,6 +33,7 @@ export function showFence(world: World, node: string): FenceShown {
       ? [...new Set([...stranded, ...exclusiveOn(world, node).filter(endsByFence)])]
       : stranded;
   const progress = stranded.length > 0 ? strandedProgress(node, earlierBox) : progressOf(world, node);
+  const runsOn = state === "proven" && proof?.by === "lease" ? runningOn(world, node).map(nameOf) : [];
   const nextTryAt = row === undefined || state === "acting" ? Infinity : startOf(world, node, row);
   return {
     node,
@@ -45,6 +46,9 @@ export function showFence(world: World, node: string): FenceShown {
     contact: contactOf(world, node),
     pool: poolOfNode(world, node),
     ...progress,
+    ...(runsOn.length > 0 && { runsOn }),
+    ...(runsOn.length > 0 &&
+      stranded.length === 0 && { status: `proven by lease; ${runsOn[0]} may still run there`, next: null }),
     // Other work has moved without a proof, and a person has had the last word on a cancelled fence.
     needsPerson:
       progress.needsPerson && (waiting.length > 0 || hold?.hold === "pool" || (cause !== "silence" && state !== "cancelled")),
@@ -55,7 +59,7 @@ export function showFence(world: World, node: string): FenceShown {
     failures,
     proof,
     closed,
-    instances: waiting.map(({ workload, slot }) => `${workload}.${slot}`),
+    instances: waiting.map(nameOf),
     earlierBox,
   };
 }
@@ -75,6 +79,8 @@ function isOpen(world: World, node: string): boolean {
   const state = world.get(fences, node)?.row.state ?? "closed";
   return state !== "closed" && !(state === "proven" && hasLeft(world, node));
 }
+
+const nameOf = ({ workload, slot }: PlacementRow): string => `${workload}.${slot}`;
 
 const exclusiveOn = (world: World, node: string): readonly PlacementRow[] =>
   world.by(placements, "exclusive", node).map(({ row }) => row);

@@ -6,6 +6,7 @@ import { currentGeneration } from "../generation/state.ts";
 import { reject, type Command, type Decide, type Decision } from "../kernel/command.ts";
 import type { World } from "../kernel/world.ts";
 import { isTiedByData } from "../placement/decide.ts";
+import type { PlacementRow } from "../placement/state.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { Guards } from "./guards.ts";
@@ -75,7 +76,9 @@ export const stepRules = [
 function leaseObstacle(world: World, node: string, { cause, rounds, position }: FenceRow): string | null {
   if (cause === "healing") return "a lease does not show that its machine is off";
   const hasLaterSwitch = levelsOf(world, node).some(({ type }, at) => at > position && type !== "lease");
-  const waiting = rounds === 0 && hasLaterSwitch ? runningOn(world, node).find((row) => !isTiedByData(world, row)) : undefined;
+  // Nobody's power is cut for an instance that could not move, unless an operator asks.
+  const counts = (row: PlacementRow): boolean => cause === "operator" || !isTiedByData(world, row);
+  const waiting = rounds === 0 && hasLaterSwitch ? runningOn(world, node).find(counts) : undefined;
   return waiting === undefined ? null : `${waiting.workload}.${waiting.slot} runs on without a lease, so the switches go first`;
 }
 

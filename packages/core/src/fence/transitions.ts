@@ -11,7 +11,8 @@ const inLevel = { from: ["acting"], to: "acting" } as const;
 export const fenceTransitions: Readonly<
   Record<FenceEvent["type"], { readonly from: readonly FenceState[]; readonly to: FenceState }>
 > = {
-  FenceRequested: { from: [...pendingStates, "cancelled", "closed"], to: "requested" },
+  // From level 6 on an operator can ask for a switch after a proof by the lease.
+  FenceRequested: { from: [...pendingStates, "cancelled", "closed", "proven"], to: "requested" },
   FenceHeld: { from: pendingStates, to: "requested" },
   FenceResumed: { from: ["requested"], to: "requested" },
   FenceLevelStarted: { from: pendingStates, to: "acting" },

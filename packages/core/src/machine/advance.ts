@@ -9,6 +9,7 @@ import {
   agentOf,
   dataLeft,
   dismissAgent,
+  disruptMember,
   drainNode,
   isHeard,
   isNodeDrained,
@@ -183,7 +184,8 @@ function enterRescue(d: Draft): Wait | void {
   if (silenceWait(d) === null) return d.add(events.MachineRescueEntered.of(d.id, {}));
   const blocked = d.row.request?.force === true ? null : workLeft(d, "rescue");
   if (blocked !== null) return blocked;
-  return d.row.reboot === null && agentOf(d) !== undefined ? orderReboot(d) : (silenceWait(d) ?? undefined);
+  if (d.row.reboot !== null || agentOf(d) === undefined) return silenceWait(d) ?? undefined;
+  return disruptMember(d) ?? orderReboot(d);
 }
 
 /** The point of no return: the old agent is dismissed in the entry that makes the plan. */

@@ -2,9 +2,11 @@
 import { agents } from "../agent/state.ts";
 import { artifacts } from "../artifact/state.ts";
 import { diskPolicies, enrollmentRules, fixedNodes, installProfiles, networks, nodeClasses } from "../declared/state.ts";
+import { disruptions } from "../disruption/state.ts";
 import { imageTokens } from "../image-token/state.ts";
 import { changedIds, type Controller, type Wakeup } from "../kernel/controller.ts";
 import type { World } from "../kernel/world.ts";
+import { allMembers, members } from "../node/state.ts";
 import { advance } from "./advance.ts";
 import { AdvanceMachine } from "./commands.ts";
 import { Draft } from "./draft.ts";
@@ -16,7 +18,7 @@ const declared = [enrollmentRules, fixedNodes, nodeClasses, installProfiles, dis
 
 export const machineController: Controller = {
   name: "machines",
-  watches: [machines.name, agents.name, artifacts.name, imageTokens.name, "volume", ...declared],
+  watches: [machines.name, agents.name, artifacts.name, imageTokens.name, "volume", disruptions.name, members.name, ...declared],
   reconcile: (world, wakeup, now) =>
     [...new Set(concerned(world, wakeup))].flatMap((id) => {
       if (world.get(machines, id) === undefined) return [];
@@ -42,7 +44,10 @@ function concerned(world: World, wakeup: Wakeup): readonly string[] {
     changed(agents.name).some(
       (name) => world.get(agents, name)?.row.left !== false && world.countBy(machines, "node", name) === 0,
     );
+  // The rescue of a member waits for the quorum and the budget.
+  const mayBeSpared = changed(disruptions.name).length + changed(members.name).length > 0 ? allMembers(world) : [];
   return [
+    ...mayBeSpared.flatMap(({ name }) => world.by(machines, "node", name).map(({ id }) => id)),
     ...wakeup.due.flatMap(({ noun, id }) => (noun === machines.name ? [id] : [])),
     ...changed(agents.name).flatMap((name) => world.by(machines, "node", name).map(({ id }) => id)),
     ...revoked.flatMap((token) => world.by(machines, "token", token).map(({ id }) => id)),

@@ -2,6 +2,8 @@
 import { AgentDrainCancelled, AgentDrainStarted, AgentLeft, AgentShutdownStarted } from "../agent/events.ts";
 import type { AgentRow } from "../agent/state.ts";
 import { isDrained } from "../agent/transitions.ts";
+import { describeDisruption, disruptionOf, takeBudget } from "../disruption/state.ts";
+import { quorumShortfall } from "../fence/guards.ts";
 import { volumesOn } from "../node/holdings.ts";
 import { members } from "../node/state.ts";
 import type { Draft } from "./draft.ts";
@@ -31,6 +33,26 @@ export function isNodeDrained(d: Draft): boolean {
 }
 
 export const isMember = (d: Draft): boolean => d.world.get(members, nodeOf(d))?.row.left === false;
+
+const isSpeakingMember = (d: Draft): boolean => isMember(d) && d.world.get(members, nodeOf(d))?.row.contact === "reachable";
+
+/** A drained member still votes, and the quorum that allowed its drain was one of the others alone. */
+export const shortfallWithout = (d: Draft): string | null =>
+  isSpeakingMember(d) ? quorumShortfall(d.world, nodeOf(d), "stop") : null;
+
+/** The agent reboots at once, and the rows show that within seconds. */
+const noticedMs = 600_000;
+
+/** Takes the budget for disruptions if a member is to go down, or says why it cannot yet. */
+export function disruptMember(d: Draft): Wait | null {
+  if (!isSpeakingMember(d)) return null;
+  const held = disruptionOf(d.world);
+  const why = held === undefined ? shortfallWithout(d) : describeDisruption(held);
+  if (why !== null) return { for: `the other members: ${why}`, next: "aether cluster status" };
+  const by = (d.row.request?.by ?? d.actor).replace(/^\w+:/, "");
+  d.events.push(...takeBudget(d.world, { purpose: "reboot", node: nodeOf(d), by, until: d.now + noticedMs }));
+  return null;
+}
 
 /** The agent of a member follows that member's duty, which guards the quorum. */
 export function drainNode(d: Draft, reason: string): void {

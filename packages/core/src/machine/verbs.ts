@@ -13,7 +13,18 @@ import { decided, tooManyMachines } from "./enrollment.ts";
 import * as events from "./events.ts";
 import { duplicateHold } from "./identity.ts";
 import { inventories, InventoryForgotten } from "./inventories.ts";
-import { agentOf, dataLeft, dismissAgent, drainNode, isHeard, isMember, isNodeDrained, nodeOf, workLeft } from "./its-node.ts";
+import {
+  agentOf,
+  dataLeft,
+  dismissAgent,
+  drainNode,
+  isHeard,
+  isMember,
+  isNodeDrained,
+  nodeOf,
+  shortfallWithout,
+  workLeft,
+} from "./its-node.ts";
 import { machinesMax } from "./limits.ts";
 import { installPlan, ownConsent, wipesOnLeaving } from "./plans.ts";
 import { findMachine, machines, shellUntil } from "./state.ts";
@@ -59,6 +70,9 @@ export const verbRules = [
         return illegal(d, "only a machine that has a system, or has failed, is rescued");
       if (isMember(d) && !isNodeDrained(d))
         return reject("quorum_at_risk", `machine ${d.id} runs the member ${nodeOf(d)}`, `first: aether node drain ${nodeOf(d)}`);
+      const shortfall = shortfallWithout(d);
+      if (shortfall !== null)
+        return reject("quorum_at_risk", `${nodeOf(d)} cannot be spared: ${shortfall}`, "bring members back, or add some first");
       request(d, "rescue", force, reason);
       return decided(d);
     }),

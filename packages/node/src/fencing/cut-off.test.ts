@@ -104,6 +104,17 @@ describe("one that runs on", () => {
     expect([r.where("db"), showFence(r.world, "a1").needsPerson]).toEqual([["a2 running"], false]);
   });
 
+  it("moves when an operator fences its node after such a proof, and a switch works by then", async () => {
+    setLevels(bmc, lease);
+    r.faults = { read: () => Promise.reject(new Error("no route")) };
+    await cutOff();
+    expect([r.fence()?.proof?.by, r.where("db")]).toEqual(["lease", ["a1 unknown"]]);
+    r.faults = {};
+    await r.order("RequestFence", "a1", { because: "the BMC is back" });
+    await r.pass(60_000);
+    expect([r.orders, r.where("db"), r.where("lock")]).toEqual([["a1 off"], ["a2 running"], ["a2 running"]]);
+  });
+
   it("is not freed by giving its node up after such a proof", async () => {
     setLevels(lease);
     await cutOff();
@@ -139,6 +150,17 @@ it("one with a local volume keeps it through a proof by the lease, and calls for
   await cutOff();
   expect([r.where("lock"), showFence(r.world, "a1").needsPerson]).toEqual([["a2 running"], false]);
   expect(() => r.must("DeleteVolume", "db.0.data")).toThrow("may be using");
+});
+
+it("a proof by the lease says what may still run, and an operator's fence goes past the lease to a switch", async () => {
+  setLevels(lease, bmc);
+  await run("db", local);
+  await run("lock");
+  await cutOff();
+  expect(showFence(r.world, "a1")).toMatchObject({ runsOn: ["db.0"], status: expect.stringContaining("db.0 may still run") });
+  await r.order("RequestFence", "a1", { because: "it misbehaves" });
+  await r.pass(60_000);
+  expect([r.orders, showFence(r.world, "a1").runsOn]).toEqual([["a1 off"], undefined]);
 });
 
 it("a stray of a recovery may be one that runs on, so only a statement frees its instance", async () => {

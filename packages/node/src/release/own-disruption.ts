@@ -1,6 +1,6 @@
 /** A member takes the budget for disruptions before it restarts, and its next process gives it back (docs/internals/disruptions.md). */
 import { setTimeout as sleep } from "node:timers/promises";
-import { BeginDisruption, EndDisruption } from "@aether/core/disruption/commands";
+import { BeginDisruption, disruptionMsMax, EndDisruption } from "@aether/core/disruption/commands";
 import { budgetId, disruptionOf, disruptions, hasBudget } from "@aether/core/disruption/state";
 import type { Rejection } from "@aether/core/kernel/command";
 import type { Identity } from "@aether/core/kernel/event";
@@ -16,24 +16,28 @@ export const restartMs = 120_000;
 const patienceMs = 1_500;
 const askMs = 5_000;
 
-/** The index that names the disruption (0 where the cluster records none), or why this member may not go down now. */
+/** The index that names the disruption, null where the cluster records none, or why this member may not go down now. */
 export async function beginOwnDisruption(
   d: OperationDeps,
   caller: Identity,
   purpose: "restart" | "upgrade",
   forMs: number,
-): Promise<number | Rejection> {
-  if (!hasBudget(d.store.world)) return 0;
-  const command = BeginDisruption.of(budgetId, { purpose, node: d.node, forMs, process: startedAt });
+): Promise<{ readonly index: number | null } | Rejection> {
+  if (!hasBudget(d.store.world)) return { index: null };
+  const command = BeginDisruption.of(budgetId, {
+    purpose,
+    node: d.node,
+    forMs: Math.min(forMs, disruptionMsMax),
+    process: startedAt,
+  });
   for (const until = performance.now() + patienceMs; ; await sleep(200)) {
     const answer = await submitCommand(d, { caller, requestKey: null, ifMatch: null }, command);
-    if (!("rejected" in answer)) return answer.index;
+    if (!("rejected" in answer)) return { index: answer.index };
     if (answer.reason !== "quorum_at_risk" || performance.now() >= until) return answer;
   }
 }
 
 export async function endOwnDisruption(d: { readonly gateway: Gateway; readonly node: string }, index: number): Promise<void> {
-  if (index === 0) return;
   const command = EndDisruption.of(budgetId, { index });
   await d.gateway.settle({ command, actor: { name: d.node, role: "member" }, request: null }, askMs);
 }

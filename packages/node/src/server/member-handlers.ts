@@ -32,7 +32,7 @@ export const memberHandlers: readonly Handler<MemberParts>[] = [
     const begun =
       d.running &&
       (spareRefusal(await d.running.statuses()) ?? (await beginOwnDisruption(d.running, caller, "restart", restartMs)));
-    return typeof begun === "object" ? begun : restartAfterAnswer(d, "an operator asked for a restart");
+    return begun !== undefined && "rejected" in begun ? begun : restartAfterAnswer(d, "an operator asked for a restart");
   }),
   handle(clusterRoutes.routes.bootstrap, async (d, { payload }) => {
     const done = await d.bootstrap(payload);

@@ -28,9 +28,9 @@ export const upgradeHandlers: readonly Handler<UpgradeParts>[] = [
   ),
   handle(upgradeRoutes.routes.trial, async (d, { payload: trial, caller }) => {
     const begun = (await notWanted(d, trial.id)) ?? (await beginOwnDisruption(d, caller, "upgrade", trial.withinMs + restartMs));
-    if (typeof begun !== "number") return begun;
+    if ("rejected" in begun) return begun;
     const refusal = await d.releases.activate(trial, d.statuses);
-    if (refusal !== null) await endOwnDisruption(d, begun);
+    if (refusal !== null && begun.index !== null) await endOwnDisruption(d, begun.index);
     return refusal ?? d.restart(`an operator asked for release ${trial.id}`);
   }),
   handle(upgradeRoutes.routes.finalize, finalize),

@@ -11,7 +11,7 @@ import { systemDigest } from "../../install-protocol/calls.ts";
 import type { Command, Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { registry } from "../../registry.ts";
-import { memberOf, operator, readyCluster, type Done } from "../../testing/rules-bench.ts";
+import { memberOf, operator, readyCluster, type Done, type RulesBench } from "../../testing/rules-bench.ts";
 import * as commands from "../commands.ts";
 import { machineController } from "../controller.ts";
 import { Draft } from "../draft.ts";
@@ -53,13 +53,15 @@ export const someData = { content: { state: "data", table: "gpt", signatures: []
 const declarations = new Map<string, readonly DomainEvent[]>();
 
 export class MachineBench {
-  readonly rules = readyCluster(1);
-  readonly world = this.rules.world;
+  readonly rules: RulesBench;
+  readonly world: RulesBench["world"];
   readonly log: { readonly event: DomainEvent; readonly actor: Identity }[] = [];
   now = 1_000_000;
   #drawn = 0;
 
-  constructor(fleet = fleetWith(), uses = 100) {
+  constructor(fleet = fleetWith(), uses = 100, members = 1) {
+    this.rules = readyCluster(members);
+    this.world = this.rules.world;
     addArtifact(this.rules, "debian", "12", "a");
     addArtifact(this.rules, "debian", "13", "b");
     const known = declarations.get(fleet);

@@ -72,7 +72,6 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     release(id: string, task?: Task): Promise<void>;
     deleteVolume(id: string, order: VolumeOrder): Promise<void>;
   };
-  /** The simulator has none. */
   readonly secrets?: {
     /** Gets the values that members give, for the calls that follow. A secret that does not exist fails those. */
     fetchSecrets(task: Task): Promise<SecretOutage | null>;
