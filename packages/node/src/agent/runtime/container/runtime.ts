@@ -19,6 +19,7 @@ import { Images, unusedMsMax } from "./images.ts";
 import { macAddress } from "../mac-address.ts";
 import { Networks } from "./networks.ts";
 import { commonOptions, containerName, limitOptions, pidFile, podman, taskOptions } from "./podman.ts";
+import { admitPublishedPorts } from "./published-ports.ts";
 
 type Place = Pick<Task, "id" | "folder">;
 
@@ -78,6 +79,7 @@ export class ContainerRuntime implements Runtime {
       if (!(await this.#images.forgetIfGone(task))) throw error;
       await run();
     });
+    if (process.getuid?.() === 0) await admitPublishedPorts();
   }
 
   async observe(task: Task): Promise<Observation> {
