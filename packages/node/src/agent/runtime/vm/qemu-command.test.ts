@@ -3,15 +3,28 @@ import type { Task } from "../runtime.ts";
 import { assignmentOf } from "../testing/task.ts";
 import { qemuCommand } from "./qemu-command.ts";
 
-function userNetwork(host: string, protocol: "tcp" | "udp", tap: string | null, isIsolated: boolean): string | undefined {
+function userNetwork(
+  host: string,
+  protocol: "tcp" | "udp",
+  tap: string | null,
+  isIsolated: boolean,
+  isRelayed = false,
+): string | undefined {
   const vm = { engine: "qemu", machine: "q35", balloon: false } as const;
   const assignment = assignmentOf({ kind: "vm", vm, ports: [{ name: "main", protocol, to: 53 }] });
   const task: Task = { ...assignment, id: "a", folder: "/a", host, ports: { main: 20_000 }, artifacts: {}, volumes: {} };
-  return qemuCommand(task, { hasKvm: true, cpuKilohertz: 1, tap, isIsolated }).find((word) => word.startsWith("user,"));
+  return qemuCommand(task, { hasKvm: true, cpuKilohertz: 1, tap, isIsolated, isRelayed }).find((word) =>
+    word.startsWith("user,"),
+  );
 }
 
 it("forwards the node's own port to a guest that has a gateway", () => {
   expect(userNetwork("192.0.2.1", "udp", null, false)).toBe("user,restrict=off,hostfwd=udp:192.0.2.1:20000-:53,id=user");
+});
+
+it("a relayed guest takes TCP on loopback, and keeps its gateway and its UDP", () => {
+  expect(userNetwork("192.0.2.1", "tcp", null, false, true)).toMatch(/restrict=off,hostfwd=tcp:127\./);
+  expect(userNetwork("192.0.2.1", "udp", null, false, true)).toContain("restrict=off,hostfwd=udp:192.0.2.1:");
 });
 
 it.each([

@@ -18,6 +18,8 @@ export interface QemuHost {
   readonly tap: string | null;
   /** The user network carries nothing but forwarded ports. */
   readonly isIsolated: boolean;
+  /** TCP goes through the relay also where nothing demands it, because libslirp alone drops most of a burst of connections. */
+  readonly isRelayed?: boolean;
 }
 
 export function qemuCommand(task: Task, host: QemuHost): string[] {
@@ -97,7 +99,7 @@ const isRestricted = ({ tap, isIsolated }: QemuHost): boolean => isIsolated || t
  * and libslirp shows only clients on loopback as that. The address derives from the node's, at which the ports are unique.
  */
 export function relayedAddress(task: Task, host: QemuHost): string | null {
-  if (!isRestricted(host)) return null;
+  if (!isRestricted(host) && host.isRelayed !== true) return null;
   return `127.${[...hash("sha256", task.host, "buffer").subarray(0, 3)].map((byte) => 1 + (byte % 254)).join(".")}`;
 }
 
@@ -118,8 +120,8 @@ function networkOptions(task: Task, host: QemuHost): string[] {
         ? "an isolated machine cannot answer at a UDP port: remove the port, or choose a node without AETHER_VM_NETWORK=isolated"
         : "a machine in a VLAN cannot answer at a UDP port of the node: remove the port, and serve UDP at its address in the VLAN",
     );
-  const address = relayedAddress(task, host) ?? task.host;
-  const rules = forwards.map(({ protocol, from, to }) => `,hostfwd=${protocol}:${address}:${from}-:${to}`);
+  const addresses = { tcp: relayedAddress(task, host) ?? task.host, udp: task.host };
+  const rules = forwards.map(({ protocol, from, to }) => `,hostfwd=${protocol}:${addresses[protocol]}:${from}-:${to}`);
   return [
     ...card("user", `user,restrict=${isRestricted(host) ? "on" : "off"}${rules.join("")}`),
     ...(tap === null ? [] : card("tenant", `tap,ifname=${escaped(tap)},script=no,downscript=no`)),

@@ -43,9 +43,9 @@ export class Qemu implements Engine {
     await noteMonitor(task, runFolder);
     const hasKvm = await (this.#hasKvm ??= kvmWorks(this.#dataDir).finally(() => (this.#hasKvm = undefined)));
     const cpuKilohertz = 1000 * Number(/^cpu MHz\s*: (\d+)/m.exec(textIn("/proc/cpuinfo"))?.[1] ?? 2400);
-    const isIsolated = process.env["AETHER_VM_NETWORK"] === "isolated";
-    const host = { hasKvm, cpuKilohertz, tap, isIsolated };
-    const [loopback, forwards] = [relayedAddress(task, host), portForwards(task)];
+    const network = process.env["AETHER_VM_NETWORK"];
+    const host = { hasKvm, cpuKilohertz, tap, isIsolated: network === "isolated", isRelayed: network === "relayed" };
+    const [loopback, forwards] = [relayedAddress(task, host), portForwards(task).filter(({ protocol }) => protocol === "tcp")];
     const inGroup = task.engineGid === undefined ? [] : ["setpriv", `--regid=${task.engineGid}`, "--keep-groups"];
     return {
       before: [
