@@ -2,6 +2,7 @@
 import { chassisTable } from "./chassis/state.ts";
 import { fencings } from "./fencing/state.ts";
 import type { Stored } from "./kernel/world.ts";
+import { oidcProviders } from "./login/provider.ts";
 import { metricsExports } from "./metrics-export/state.ts";
 import { receivers } from "./receiver/state.ts";
 import { secretStores } from "./secret-store/state.ts";
@@ -23,6 +24,7 @@ export const memberSecretUsers: SecretGrant = {
       ...naming("receiver", world.all(receivers)),
       ...naming("export", world.all(metricsExports)),
       ...naming("store", world.all(secretStores)),
+      ...naming("OIDC", world.all(oidcProviders)),
       ...naming("chassis", world.all(chassisTable)),
       ...world.by(fencings, "secret", path).map(({ id }) => `the fencing of ${id}`),
     ];

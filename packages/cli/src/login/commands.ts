@@ -56,6 +56,7 @@ export const loginCommands: readonly CommandSpec[] = [
     flags: [
       { name: "issuer", kind: "text", placeholder: "URL", required: true, about: "exactly as the provider states it" },
       { name: "client-id", kind: "text", placeholder: "ID", required: true, about: "the client at the provider" },
+      { name: "client-secret", kind: "text", placeholder: "REFERENCE", about: "if it needs one: '${secrets:aether-login/NAME}'" },
       {
         name: "grant",
         kind: "text",

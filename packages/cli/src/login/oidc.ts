@@ -29,6 +29,8 @@ interface Changed {
 export const set: Run = async (call, shell) => {
   let provider = await providerOf(call);
   return withOidc(call, shell, async (connection) => {
+    // An older member would not know the key.
+    if (provider.clientSecret !== undefined) await requireClientSecrets(connection);
     let { findings } = await findingsOf(connection, provider);
     // Entra ID refuses a login that asks for this scope, and sends the claim without it.
     if (call.texts("scope").length === 0 && findings.some(({ unlistedScopes }) => unlistedScopes?.includes("groups") === true)) {
@@ -56,6 +58,7 @@ export const show: Run = (call, shell) =>
     const facts = [
       ["issuer", provider.issuer],
       ["client id", provider.clientId],
+      ...(provider.clientSecret === undefined ? [] : [["client secret", provider.clientSecret]]),
       ["CA", provider.ca === undefined ? "the system's" : "its own"],
       ["scopes", provider.scopes.join(" ")],
       ["name claim", provider.nameClaim],
@@ -91,9 +94,17 @@ async function providerOf(call: Invocation): Promise<OidcProvider> {
   const lifetimeMs = call.duration("lifetime") ?? lifetimeMsMax;
   if (lifetimeMs < lifetimeMsMin || lifetimeMs > lifetimeMsMax)
     throw usage("--lifetime is not from 5s to 12h", "for longer access: aether operator add NAME");
+  const clientSecret = call.text("client-secret");
+  // The message must not repeat what may be the secret itself.
+  if (clientSecret !== undefined && !clientSecret.startsWith("${secrets:aether-login/"))
+    throw usage(
+      "--client-secret takes a reference, such as '${secrets:aether-login/client-secret}'",
+      "store the value first: aether secret set aether-login/client-secret -",
+    );
   return {
     issuer,
     clientId: call.text("client-id") ?? "",
+    ...(clientSecret === undefined ? {} : { clientSecret }),
     ...(ca === undefined ? {} : { ca: await readAuthorities(homePath(ca)) }),
     scopes: scopes.length === 0 ? ["email", "profile", "groups"] : scopes.flatMap((list) => list.match(/[^\s,]+/g) ?? []),
     nameClaim: call.text("name-claim") ?? "email",
@@ -121,6 +132,12 @@ async function readAuthorities(path: string): Promise<string> {
     // Refused below, like a file without any.
   }
   throw usage(`${path} is no certificate in PEM`, "to convert one: openssl x509 -inform der -in FILE");
+}
+
+async function requireClientSecrets({ api }: Connection): Promise<void> {
+  const { featureLevel = 1 } = await api.call<{ featureLevel?: number }>("GET", apiPaths.health.member);
+  if (featureLevel < 6)
+    throw new Failure(exit.rejected, "--client-secret needs feature level 6", "see: aether cluster upgrade --help");
 }
 
 const savedProvider = async ({ api }: Connection): Promise<OidcProvider> =>

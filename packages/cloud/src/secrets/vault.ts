@@ -17,6 +17,14 @@ export interface VaultOptions extends Omit<Vault, "secretId"> {
   readonly secretId: () => Promise<string>;
   /** Milliseconds that only go forward. */
   readonly now?: () => number;
+  readonly fellows?: FellowLogins | undefined;
+}
+
+/** The others that log in with the same role. `credentials` is secret. */
+export interface FellowLogins {
+  /** Resolves with 0 when it may try, or with the milliseconds for which their refusals forbid that. */
+  awaitTurn(credentials: string): Promise<number>;
+  note(credentials: string, isRefused: boolean): void;
 }
 
 interface Token {
@@ -46,7 +54,7 @@ const lifeMsMin = 5_000;
 const loginGapMs = 1_000;
 /**
  * Vault locks a role after five refused logins, and forgets them after 15 minutes without one (docs/concepts/user-lockout). An hour leaves
- * such a gap also when several members try in turn.
+ * such a gap also when up to four members try in turn; more need `fellows`.
  */
 const refusedPauseMs = 3_600_000;
 const lockoutRemedy =
@@ -77,14 +85,21 @@ export class VaultClient {
 
   /** `mayRepeat`: it is tried even with a secret ID that was just refused, as when a person asks. */
   async logIn(mayRepeat = true): Promise<Token> {
-    const { roleId, secretId, authMount } = this.#o;
+    const { url, roleId, secretId, authMount, fellows } = this.#o;
     const id = await secretId().catch((error: Error) => {
       throw this.#unavailable(error.message);
     });
     if (!mayRepeat && this.#refused?.secretId === id && this.#now() < this.#refused.until) throw this.#paused(this.#refused);
+    const credentials = [url, roleId, id].join("\n");
+    const pauseMs = mayRepeat ? 0 : ((await fellows?.awaitTurn(credentials)) ?? 0);
+    if (pauseMs > 0) {
+      const message = `Vault refuses other members' logins at auth/${authMount}; check role ID, secret ID and namespace`;
+      throw this.#paused({ message, until: this.#now() + pauseMs });
+    }
     this.#refused = null;
     const answer = await this.#ask("POST", `auth/${authMount}/login`, null, { role_id: roleId, secret_id: id });
     const token = this.#tokenIn(answer);
+    if (token !== null || answer.status === 400) fellows?.note(credentials, token === null);
     if (token !== null) return (this.#token = token);
     if (answer.status >= 500 || answer.status === 429) throw this.#failureOf(answer);
     const said = wordsOf(answer).replaceAll(id, "…");

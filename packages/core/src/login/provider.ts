@@ -28,6 +28,10 @@ export type Grant = typeof Grant.Type;
 export const OidcProvider = Schema.Struct({
   issuer: Issuer,
   clientId: Line,
+  /** For a provider that has no public clients. From feature level 6 on. */
+  clientSecret: Schema.optionalKey(
+    matching(/^\$\{secrets:aether-login\/[\w./#-]{1,256}\}$/, "a reference such as ${secrets:aether-login/client-secret}"),
+  ),
   /** PEM. It replaces the system's authorities for this provider. */
   ca: Schema.optionalKey(text(32_768)),
   /** Besides `openid`. The pattern is that of RFC 6749, 3.3. */

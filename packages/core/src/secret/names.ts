@@ -21,6 +21,7 @@ export const purposes = {
   consul: { receiver: "a Consul feed", folders: ["consul/"] },
   alert: { receiver: "an alert receiver", folders: ["alerts/"] },
   vault: { receiver: "Vault", folders: ["vault/"] },
+  login: { receiver: "the provider of logins", folders: ["aether-login/"] },
 } as const;
 export type Purpose = keyof typeof purposes;
 

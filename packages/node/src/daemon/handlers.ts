@@ -39,7 +39,7 @@ export const daemonHandlers = (): Handler<Aetherd>[] => [
   ...whileRunning(watchingHandlers(), (s) => ({ ...s.operations, ...s.watching })),
   ...whileRunning(logHandlers(), (s) => s.operations),
   ...whileRunning(backupHandlers(), (s) => s.operations),
-  ...whileRunning(loginHandlers, (s) => s.operations),
+  ...whileRunning(loginHandlers, (s) => ({ ...s.operations, lookUpSecret: (text) => s.secrets.lookUp(text, "login") })),
   ...whileRunning(artifactHandlers, (s) => s.artifacts),
   ...whileRunning(operatorHandlers, (s, d) => ({ ...s.operations, authority: () => d.tls.authority() })),
   ...whileRunning([...agentHandlers, ...auctionHandlers, ...deploymentHandlers, ...usageHandlers], (s) => ({

@@ -44,7 +44,9 @@ export function ownStatus(d: Aetherd): PeerStatus {
   const watermarks = watermarksNow(d.watermarks, status);
   const self = { clusterId: cluster.id, node: node.name, build: version, member, address, clock: Date.now() };
   const composed = composeStatus({ ...self, ...d.releases.notes(), store, term, last, leader, floors: watermarks });
-  return d.phase.p === "running" ? { ...composed, faults: ownFaults(d, d.phase.services) } : composed;
+  if (d.phase.p !== "running") return composed;
+  const { services } = d.phase;
+  return { ...composed, faults: ownFaults(d, services), refusedLogins: services.secrets.loginTurns.refusedLogins };
 }
 
 function ownFaults(d: Aetherd, { member, agents }: Services) {

@@ -71,10 +71,13 @@ export function startServices(d: Aetherd, member: RunningMember<PeerTransport>):
   const gateway = makeGateway({ store, link, now: () => performance.now(), random: Math.random });
   let heard: readonly PeerStatus[] = [];
   const sight = new PeerSight(d.configuration.node.name, store);
-  const stopRounds = roundsOf(d, member, (statuses) => sight.heard([ownStatus(d), ...(heard = statuses)]));
+  const switches = switchesOf(d, store);
+  const stopRounds = roundsOf(d, member, (statuses) => {
+    sight.heard([ownStatus(d), ...(heard = statuses)]);
+    switches.secrets.loginTurns.heard(statuses);
+  });
   const backups = backupsOf(d, store, gateway);
   const artifacts = artifactsOf(d, store, gateway, backups);
-  const switches = switchesOf(d, store);
   const rotation = rotationOf(d, member, gateway);
   const agents = agentsOf(d, member, gateway, rotation, artifacts, switches.secrets);
   const watching = startWatching(d, member, gateway, agents.hub, sight);
@@ -205,7 +208,8 @@ function agentsOf(
 ): AgentService {
   const { cluster, node, listen } = d.configuration;
   const onRefused = (what: string, identity: string, address: string): void => d.refusals.note(what, identity, address);
-  const logins = new LoginService({ cluster, node: node.name, registry, store, gateway, tls: d.tls, onRefused });
+  const lookUpSecret = (text: string) => secrets.lookUp(text, "login");
+  const logins = new LoginService({ cluster, node: node.name, registry, store, gateway, tls: d.tls, onRefused, lookUpSecret });
   return new AgentService({
     clusterId: cluster.id,
     node: node.name,

@@ -4,14 +4,27 @@ import type { OidcProvider } from "@aether/core/login/provider";
 import type { Finding } from "@aether/core/login/routes";
 import { beginDeviceFlow } from "./flows.ts";
 import { algorithms } from "./id-token.ts";
-import { discover, errorOf, LoginRefused, post, quote, read, type Discovery } from "./provider-client.ts";
+import {
+  clientOf,
+  discover,
+  errorOf,
+  LoginRefused,
+  post,
+  quote,
+  read,
+  type Client,
+  type Discovery,
+  type LookUpSecret,
+} from "./provider-client.ts";
 
 type Outcome = Omit<Finding, "check">;
 const ok = (message: string): Outcome => ({ result: "ok", message, hint: "" });
 const failed = (message: string, hint: string): Outcome => ({ result: "failed", message, hint });
 const warning = (message: string, hint: string): Outcome => ({ result: "warning", message, hint });
 
-export async function checkProvider(provider: OidcProvider): Promise<readonly Finding[]> {
+export async function checkProvider(settings: OidcProvider, lookUp?: LookUpSecret): Promise<readonly Finding[]> {
+  const provider = await clientOf(settings, lookUp).catch(failureOf);
+  if ("result" in provider) return [{ check: "client", ...provider }];
   const discovery = await discover(provider).catch(failureOf);
   if ("result" in discovery) return [{ check: "discovery", ...discovery }];
   const findings = Object.entries(checks).map(async ([check, run]) => ({
@@ -32,7 +45,7 @@ function unlisted({ document }: Discovery, list: string, wanted: readonly string
   return Array.isArray(listed) ? wanted.filter((one) => !listed.includes(one)) : [];
 }
 
-const checks: Readonly<Record<string, (provider: OidcProvider, discovery: Discovery) => Promise<Outcome>>> = {
+const checks: Readonly<Record<string, (provider: Client, discovery: Discovery) => Promise<Outcome>>> = {
   keys: async (provider, discovery) => {
     const { keys } = await read(provider, discovery.keys);
     const canSign = unlisted(discovery, "id_token_signing_alg_values_supported", algorithms).length < algorithms.length;
@@ -51,15 +64,15 @@ const checks: Readonly<Record<string, (provider: OidcProvider, discovery: Discov
     };
     const reply = await post(provider, discovery.token, form);
     const { error } = reply.body;
-    if (error === "invalid_grant") return ok("known, and needs no secret");
+    const hasSecret = provider.secret !== undefined;
+    if (error === "invalid_grant") return ok(hasSecret ? "known by its secret" : "known, and needs no secret");
     // Google demands the secret of a native client too, and says invalid_request.
-    if (errorOf(reply).includes("client_secret")) {
-      const broker =
-        "register a public (native) client; Google has none, and sends no groups: put a broker such as Dex or Keycloak before it";
-      return failed(`the provider wants a secret for ${provider.clientId}: ${errorOf(reply)}`, broker);
-    }
+    if (!hasSecret && errorOf(reply).includes("client_secret"))
+      return failed(`the provider wants a secret for ${provider.clientId}: ${errorOf(reply)}`, "name it with --client-secret");
     const judge = reply.status === 401 || error === "invalid_client" || error === "unauthorized_client" ? failed : warning;
-    const hint = "register it as a public (native) client with the redirect URI http://127.0.0.1/callback";
+    const hint = hasSecret
+      ? `check the client's id, and the value of ${provider.clientSecret}`
+      : "register it as a public (native) client with the redirect URI http://127.0.0.1/callback, or give --client-secret";
     return judge(`the provider answered ${provider.clientId} with ${errorOf(reply)}`, hint);
   },
   claims: async (provider, discovery) => {

@@ -4,7 +4,7 @@ import { sampleProvider } from "@aether/core/login/testing/samples";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { checkProvider } from "./check.ts";
 import { authenticate, authorizationUrl, beginDeviceFlow } from "./flows.ts";
-import { discover } from "./provider-client.ts";
+import { clientOf, discover } from "./provider-client.ts";
 import { startProvider, type RealProvider } from "./testing/real-provider.ts";
 
 const newKey = () => generateKeyPairSync("ec", { namedCurve: "P-256" }).publicKey;
@@ -22,10 +22,10 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(() => real.close());
 
-async function codeOf(subject: string) {
+async function codeOf(subject: string, client = provider) {
   const [verifier, port] = ["v".repeat(43), 4711];
   const request = { port, state: "s", challenge: hash("sha256", verifier, "base64url") };
-  const redirect = await real.browse(authorizationUrl(provider, await discover(provider), key, request), subject, true);
+  const redirect = await real.browse(authorizationUrl(client, await discover(client), key, request), subject, true);
   return { code: new URL(redirect).searchParams.get("code") ?? "", verifier, port };
 }
 const redeem = async (proof: Parameters<typeof authenticate>[3], forKey = key) =>
@@ -41,6 +41,16 @@ describe("a login at oidc-provider", { timeout: 60_000 }, () => {
   it("needs the verifier and the key that it began with", async () => {
     await expect(redeem({ ...(await codeOf("ann")), verifier: "w".repeat(43) })).rejects.toThrow("invalid_grant");
     await expect(redeem(await codeOf("ann"), newKey())).rejects.toThrow("requested for another key");
+  });
+
+  it("works for a client with a secret, which the check tries", async () => {
+    const settings = { ...provider, clientId: "with-secret", clientSecret: "${secrets:aether-login/client-secret}" };
+    const client = await clientOf(settings, async () => "secret");
+    expect(await authenticate(client, await discover(client), key, await codeOf("ann", client))).toEqual(ann);
+    const checked = async (lookUp: () => Promise<string>) =>
+      (await checkProvider(settings, lookUp)).find(({ check }) => check === "client")?.result;
+    const lookUps = [async () => "secret", async () => "wrong", () => Promise.reject(new Error("it is not there"))];
+    expect(await Promise.all(lookUps.map(checked))).toEqual(["ok", "failed", "failed"]);
   });
 
   it("is refused for an address that is not verified", async () => {

@@ -3,7 +3,7 @@ import { hash, randomBytes, type KeyObject } from "node:crypto";
 import { redirectUri, type LoginSteps, type Proof } from "@aether/core/login/protocol";
 import { isSecureUrl, type OidcProvider } from "@aether/core/login/provider";
 import { accountOf, claimOf, groupsOf, verifyIdToken } from "./id-token.ts";
-import { errorOf, LoginRefused, post, read, scopeOf, type Discovery, type JsonObject } from "./provider-client.ts";
+import { errorOf, LoginRefused, post, read, scopeOf, type Client, type Discovery, type JsonObject } from "./provider-client.ts";
 
 export interface Authenticated {
   readonly subject: string;
@@ -35,7 +35,7 @@ export function authorizationUrl(
   return url.href;
 }
 
-export async function beginDeviceFlow(provider: OidcProvider, { device }: Discovery): Promise<LoginSteps["device"]["answer"]> {
+export async function beginDeviceFlow(provider: Client, { device }: Discovery): Promise<LoginSteps["device"]["answer"]> {
   const hint = "use aether login --browser; through ssh, with --port N and ssh -L N:127.0.0.1:N";
   if (device === undefined) throw new LoginRefused("conflict", "the provider has no device flow", hint);
   let [reply, prefix] = [await post(provider, device, { scope: scopeOf(provider) }), ""];
@@ -63,7 +63,7 @@ const msOf = (seconds: unknown, otherwise: number): number => 1_000 * Math.min(1
 
 /** Redeems the proof at the provider. No ID token is ever taken from the person, so one that was issued elsewhere is of no use here. */
 export async function authenticate(
-  provider: OidcProvider,
+  provider: Client,
   discovery: Discovery,
   key: KeyObject,
   proof: Proof,

@@ -7,9 +7,13 @@ import { submitCommand, type OperationDeps } from "../gateway/operations.ts";
 import { identityOf } from "../identity/guard.ts";
 import { handle, type Handler } from "../server/handler.ts";
 import { checkProvider } from "./check.ts";
+import type { LoginParts } from "./service.ts";
 
-export const loginHandlers: readonly Handler<OperationDeps>[] = [
-  handle(oidcRoutes.routes.check, async ({ node }, { payload }) => ({ node, findings: await checkProvider(payload) })),
+export const loginHandlers: readonly Handler<OperationDeps & Pick<LoginParts, "lookUpSecret">>[] = [
+  handle(oidcRoutes.routes.check, async ({ node, lookUpSecret }, { payload }) => ({
+    node,
+    findings: await checkProvider(payload, lookUpSecret),
+  })),
   handle(loginRoutes.routes.logout, async (d, { req }) => {
     const { name, issue = 0 } = identityOf(req.socket);
     const id = loginIdOf(name);

@@ -1,4 +1,4 @@
-/** A member's requests to the OpenID Connect provider. It is a public client: it has no secret (RFC 8252, 8.4). */
+/** A member's requests to the OpenID Connect provider. It is a public client (RFC 8252, 8.4), unless the provider demands a secret. */
 import { exchange, type Answer } from "@aether/cloud/http/outbound";
 import { reject, type Reason, type Rejection } from "@aether/core/kernel/command";
 import { isSecureUrl, type OidcProvider } from "@aether/core/login/provider";
@@ -29,6 +29,10 @@ export interface Reply {
   readonly status: number;
   readonly body: JsonObject;
 }
+
+/** With the value of its `clientSecret`. */
+export type Client = OidcProvider & { readonly secret?: string };
+export type LookUpSecret = (reference: string) => Promise<string>;
 
 type Trust = Pick<OidcProvider, "ca">;
 
@@ -63,13 +67,21 @@ export async function read(trust: Trust, url: string, headers: Record<string, st
   throw new LoginRefused("not_ready", `${url} answered with status ${status}`);
 }
 
-export const post = (provider: OidcProvider, url: string, form: Record<string, string>): Promise<Reply> =>
-  send(
-    provider,
-    url,
-    { "content-type": "application/x-www-form-urlencoded" },
-    new URLSearchParams({ client_id: provider.clientId, ...form }).toString(),
-  );
+export async function clientOf(provider: OidcProvider, lookUp: LookUpSecret | undefined): Promise<Client> {
+  if (provider.clientSecret === undefined || lookUp === undefined) return provider;
+  const secret = await lookUp(provider.clientSecret).catch(({ message }: Error) => {
+    throw new LoginRefused("not_ready", message, "an operator stores the client's secret: aether secret set --help");
+  });
+  return { ...provider, secret };
+}
+
+/** A secret goes by HTTP Basic, which every provider must take (RFC 6749, 2.3.1). Some then refuse a `client_id` in the form. */
+export function post(client: Client, url: string, form: Record<string, string>): Promise<Reply> {
+  const { clientId, secret } = client;
+  const basic = secret === undefined ? undefined : btoa([clientId, secret].map((part) => encodeURIComponent(part)).join(":"));
+  const headers = { "content-type": "application/x-www-form-urlencoded", ...(basic && { authorization: `Basic ${basic}` }) };
+  return send(client, url, headers, new URLSearchParams(basic ? form : { client_id: clientId, ...form }).toString());
+}
 
 export const scopeOf = ({ scopes }: OidcProvider): string => [...new Set(["openid", ...scopes])].join(" ");
 

@@ -40,7 +40,7 @@ it("the check fails at Google, which wants the secret of a native client", async
   const findings = await checkProvider(await serve(() => invalid("client_secret is missing.")));
   expect(findings.find(({ check }) => check === "client")).toMatchObject({
     result: "failed",
-    hint: expect.stringContaining("Dex"),
+    hint: expect.stringContaining("--client-secret"),
   });
 });
 

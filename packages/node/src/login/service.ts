@@ -10,7 +10,7 @@ import { RecordLogin } from "@aether/core/login/commands";
 import { noProvider } from "@aether/core/login/decide";
 import { chooseGrant } from "@aether/core/login/grants";
 import { loginPath, type LoginSteps } from "@aether/core/login/protocol";
-import { providerOf, type OidcProvider } from "@aether/core/login/provider";
+import { providerOf } from "@aether/core/login/provider";
 import type { Session } from "@aether/core/login/state";
 import { PersonRole } from "@aether/core/operator/events";
 import { readPoint, submitCommand, type OperationDeps } from "../gateway/operations.ts";
@@ -18,11 +18,12 @@ import { sendProblem } from "../http/problem.ts";
 import type { ClusterCa } from "../identity/cluster-ca.ts";
 import { authenticate, authorizationUrl, beginDeviceFlow } from "./flows.ts";
 import { StrangerLimits } from "./limits.ts";
-import { discover, LoginRefused, objectOf, type Discovery } from "./provider-client.ts";
+import { clientOf, discover, LoginRefused, objectOf, type Client, type Discovery, type LookUpSecret } from "./provider-client.ts";
 
 export interface LoginParts extends OperationDeps {
   readonly cluster: { readonly id: string; readonly name: string };
   readonly tls: { authority(): Promise<ClusterCa> };
+  readonly lookUpSecret?: LookUpSecret;
   readonly onRefused: (what: string, identity: string, address: string) => void;
 }
 
@@ -120,11 +121,15 @@ export class LoginService {
     return { cluster: cluster.name, account, certificate, ca: ca.trusted ?? ca.certificate };
   }
 
-  async #provider(): Promise<[OidcProvider, Discovery]> {
+  async #provider(): Promise<[Client, Discovery]> {
     const index = await readPoint(this.#p, "linearizable");
     if (typeof index !== "number") throw new LoginRefused(index.reason, index.message, index.hint);
-    const provider = providerOf(this.#p.store.world);
-    if (provider === undefined) throw new LoginRefused(noProvider.reason, noProvider.message, noProvider.hint);
+    const settings = providerOf(this.#p.store.world);
+    if (settings === undefined) throw new LoginRefused(noProvider.reason, noProvider.message, noProvider.hint);
+    // Whoever asks is a stranger yet, and learns nothing of the member's files.
+    const provider = await clientOf(settings, this.#p.lookUpSecret).catch(() => {
+      throw new LoginRefused("not_ready", `${this.#p.node} does not have the client's secret`);
+    });
     const [key, at] = [`${provider.issuer}\n${provider.ca}`, performance.now()];
     if (this.#kept?.key === key && at - this.#kept.at < discoveryKeptMs) return [provider, this.#kept.discovery];
     const discovery = await discover(provider);

@@ -34,6 +34,8 @@ export const PeerStatus = Schema.Struct({
   clock: Schema.optional(Schema.Number),
   /** What only it knows to be wrong with it, by alert rule; builds before 0.5.0 do not say so. */
   faults: Schema.optional(Schema.Record(Schema.String, Schema.String)),
+  /** How many milliseconds ago Vault refused its logins, by a mark of the credentials; builds before 0.6.0 do not say so. */
+  refusedLogins: Schema.optional(Schema.Record(Schema.String, Schema.Number)),
   /** The world has a cluster row: the first start is over. */
   initialised: Schema.Boolean,
   term: Id,

@@ -13,6 +13,7 @@ import { decodeText } from "@aether/core/text/decode-text";
 import { referenceText } from "@aether/core/workload-spec/secrets";
 import { SecretFault } from "./fault.ts";
 import { makeKeyring, type Keyring } from "./keyring.ts";
+import { LoginTurns } from "./login-turns.ts";
 import { isClusterFileSecret, secretResolver } from "./lookup.ts";
 import { unseal, type CaKeys } from "./seal.ts";
 import type { OutsideStores } from "./stores.ts";
@@ -29,12 +30,14 @@ export interface SecretParts {
 
 export class MemberSecrets {
   readonly keyring: Keyring;
+  readonly loginTurns: LoginTurns;
   readonly #p: SecretParts;
   #stores: Promise<OutsideStores> | undefined;
 
   constructor(p: SecretParts) {
     this.#p = p;
     this.keyring = makeKeyring(p.node, p.caKeys);
+    this.loginTurns = new LoginTurns(p.node);
   }
 
   /** The text of `${secrets:…}`, for the member's own use. Rejects with a message for people; `purposes` says which paths are allowed. */
@@ -81,7 +84,7 @@ export class MemberSecrets {
   /** Loaded at the first use. */
   stores(): Promise<OutsideStores> {
     return (this.#stores ??= import("./stores.ts").then(
-      ({ OutsideStores }) => new OutsideStores(this.#p, (text) => this.lookUp(text, "vault")),
+      ({ OutsideStores }) => new OutsideStores(this.#p, (text) => this.lookUp(text, "vault"), this.loginTurns),
     ));
   }
 

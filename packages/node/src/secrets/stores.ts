@@ -1,6 +1,6 @@
 /** Reads from Vault and from the cloud's store, through the interface that they share. */
 import type { CloudError, Secrets, SecretValue } from "@aether/cloud/provider";
-import { VaultClient } from "@aether/cloud/secrets/vault";
+import { VaultClient, type FellowLogins } from "@aether/cloud/secrets/vault";
 import { theCluster } from "@aether/core/cluster/state";
 import type { SecretReference } from "@aether/core/config/references";
 import type { Stored } from "@aether/core/kernel/world";
@@ -19,11 +19,12 @@ const lasting: readonly CloudError["_tag"][] = ["NotFound", "Invalid", "Unsuppor
 export class OutsideStores {
   readonly #p: SecretParts;
   readonly #lookUp: (text: string) => Promise<string>;
+  readonly #fellows: FellowLogins | undefined;
   /** By the store's name. A client keeps its token until the store is changed. */
   readonly #vaults = new Map<string, { readonly index: number; readonly client: VaultClient }>();
 
-  constructor(p: SecretParts, lookUp: (text: string) => Promise<string>) {
-    [this.#p, this.#lookUp] = [p, lookUp];
+  constructor(p: SecretParts, lookUp: (text: string) => Promise<string>, fellows?: FellowLogins) {
+    [this.#p, this.#lookUp, this.#fellows] = [p, lookUp, fellows];
   }
 
   /** Without a declared store it asks the cloud's. Undefined: there is none. */
@@ -70,7 +71,7 @@ export class OutsideStores {
     const known = this.#vaults.get(id)?.client;
     if (known !== undefined) return known;
     const provider = theCluster(world)?.row.provider ?? "local";
-    const client = new VaultClient({ ...vault, provider, secretId: () => this.#lookUp(vault.secretId) });
+    const client = new VaultClient({ ...vault, provider, fellows: this.#fellows, secretId: () => this.#lookUp(vault.secretId) });
     this.#vaults.set(id, { index, client });
     return client;
   }
