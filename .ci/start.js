@@ -19,13 +19,13 @@ This is a real cluster: three nodes, each member and agent, mutual TLS, a replic
 What to try next:
 
   aether run fixtures/workloads/hello.toml        nodes bid for a web server; prints its URL
-  aether auction show hello                       who bid what
+  aether workload auction show hello              who bid what
   aether events                                   every event that made it so
-  aether settings set cpu_warning 0.8             write something
+  aether setting set cpu_warning 0.8              write something
   aether cluster status --watch                   … in a second terminal, then kill the leader:
   kill -9 $(aether cluster status -o json | node -pe 's=JSON.parse(fs.readFileSync(0));s.members.find(m=>m.name===s.leader).pid')
   aether cluster start                            bring the dead member back
-  aether cluster scale --nodes 5                  grow it
+  aether cluster scale --members 5                grow it
   aether cluster scale --agents 2                 add two nodes that do not vote
   aether agent token create                       let another box join
   aether node top                                 load, memory and disks

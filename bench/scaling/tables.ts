@@ -5,7 +5,7 @@ export interface Reaction {
   readonly step: string;
   readonly rule: string;
   readonly decidedMs: number;
-  /** As `aether scaling` shows it, so up to 2 s late. */
+  /** As `aether app autoscale` shows it, so up to 2 s late. */
   readonly readyMs: number;
 }
 

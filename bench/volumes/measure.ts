@@ -1,5 +1,5 @@
 /**
- * The part `volumes`: the whole commands `aether volume backup` and `restore`, in turn with the same work by hand. Each backup is
+ * The part `volumes`: the whole commands `aether volume backup create` and `restore`, in turn with the same work by hand. Each backup is
  * the first of an empty repository. A restore by hand also verifies, syncs, swaps and deletes the old data.
  */
 import { execFile } from "node:child_process";

@@ -120,7 +120,7 @@ describe.skipIf(!canRun)("docs/run-a-database.md", { timeout: 400_000 }, () => {
     const known = readFileSync(log, "utf8").length;
     await type(1);
     await expect.poll(() => readFileSync(log, "utf8").slice(known), patiently).toContain("no address for db.service.aether");
-    await typeUpTo("aether volume backup");
+    await typeUpTo("aether volume backup create");
     expect(await missingIn("db")).toEqual(writtenOff);
   });
 
@@ -142,7 +142,7 @@ describe.skipIf(!canRun)("docs/run-a-database.md", { timeout: 400_000 }, () => {
   });
 
   it("no password is in a file, an event, a backup's content or an output", async () => {
-    await run(`set -e; mkdir unpacked; aether backup trigger; aether events --from 1 -o json >unpacked/events
+    await run(`set -e; mkdir unpacked; aether backup create; aether events --from-index 1 -o json >unpacked/events
       for repository in ~/.aether/clusters/local/nodes/*/data/backup.git; do
         git -C $repository cat-file --batch-all-objects --batch
       done >unpacked/git

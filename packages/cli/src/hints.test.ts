@@ -12,6 +12,10 @@ const files = ["cli", "cloud", "core", "node", "store"]
   .map((entry) => relative(packages, join(entry.parentPath, entry.name)))
   .filter((file) => file.endsWith(".ts") && !file.endsWith(".test.ts") && !file.includes("/testing/"));
 
+const docs = readdirSync(join(packages, "../docs"), { recursive: true, withFileTypes: true })
+  .map((entry) => join(entry.parentPath, entry.name))
+  .filter((file) => file.endsWith(".md"));
+
 interface Text {
   readonly file: string;
   readonly text: string;
@@ -63,6 +67,30 @@ function parseFault(words: readonly string[]): string | null {
   }
 }
 
+/** The first old spelling of a command or flag in a line; null when it has none. */
+function findOldSpelling(words: readonly string[]): string | null {
+  const typed = [3, 2, 1].map((count) => words.slice(0, count)).find((path) => findSpelled(path, [...groups, ...commands])) ?? [];
+  const command = findSpelled(typed, commands);
+  // `aether fence` may name today's group; with an argument it is the old command.
+  const isGroup =
+    groups.some(({ path }) => path.join(" ") === typed.join(" ")) && ["--help", undefined].includes(words[typed.length]);
+  const named = isGroup ? undefined : (command ?? findSpelled(typed, groups));
+  if (named !== undefined && named.path.join(" ") !== typed.join(" ")) return typed.join(" ");
+  const oldFlags = (command?.flags ?? []).flatMap(({ name, short, aliases = [] }) => [
+    ...aliases.map((alias) => `--${alias}`),
+    ...(command?.args.some(({ flag }) => flag === name) === true ? [`--${name}`, `-${short ?? name}`] : []),
+  ]);
+  const own = words.includes("--") ? words.slice(0, words.indexOf("--")) : words;
+  return own.find((word) => oldFlags.includes(word.split("=", 1)[0] ?? "")) ?? null;
+}
+
+/**
+ * Files whose texts go into the log (alerts, failures of jobs) or into the digest of a restore plan: they keep their released words.
+ * The alert of a fence repeats the next step of `fence show`, and finds its action by those words.
+ */
+const storedTexts =
+  /(?:core\/.*(?:(?<!fence\/)conditions|restore|resizing|-judge)|node\/.*(?:volume-backup\/\w+|certificates\/controller|cloud-switch))\.ts$/;
+
 describe("what people are told to type", () => {
   const mentions = texts.flatMap(({ file, text }) =>
     [...text.matchAll(mention)].map(([, quote, line = ""]) => ({ file, line, words: wordsOf(line), isNamed: quote === "`" })),
@@ -87,9 +115,6 @@ describe("what people are told to type", () => {
   });
 
   it("is right in the blocks of the docs, too", () => {
-    const docs = readdirSync(join(packages, "../docs"), { recursive: true, withFileTypes: true })
-      .map((entry) => join(entry.parentPath, entry.name))
-      .filter((file) => file.endsWith(".md"));
     const wrong = docs.flatMap((file) => {
       const blocks = readFileSync(file, "utf8").matchAll(/^```(?:sh|console)\n([^]*?)^```/gm);
       const lines = [...blocks].flatMap(([, block = ""]) => [...block.matchAll(mention)].map(([, , line = ""]) => line));
@@ -97,6 +122,40 @@ describe("what people are told to type", () => {
         const fault = faultOf(wordsOf(line));
         return fault === null ? [] : [`${relative(packages, file)}: aether ${line.trim()}: ${fault}`];
       });
+    });
+    expect(wrong).toEqual([]);
+  });
+
+  it("has no old spelling, in a hint or on a page", () => {
+    const lines = [
+      "settings get a",
+      "fence a1 --reason x",
+      "fence lock a1 --because x",
+      "apply -f a",
+      "tls",
+      "fence",
+      "exec a -- ls --lines",
+    ];
+    expect(lines.map((line) => findOldSpelling(wordsOf(line)))).toEqual([
+      "settings get",
+      "fence",
+      "--because",
+      "-f",
+      "tls",
+      null,
+      null,
+    ]);
+    const onPages = [...docs, join(packages, "../README.md")]
+      .filter((file) => !file.endsWith("old-spellings.md"))
+      .flatMap((file) =>
+        [...readFileSync(file, "utf8").matchAll(mention)].map(([, , line = ""]) => ({
+          file: relative(packages, file),
+          words: wordsOf(line),
+        })),
+      );
+    const wrong = [...mentions.filter(({ file }) => !storedTexts.test(file)), ...onPages].flatMap(({ file, words }) => {
+      const old = findOldSpelling(words);
+      return old === null ? [] : [`${file}: aether ${words.join(" ")}: ${old}`];
     });
     expect(wrong).toEqual([]);
   });

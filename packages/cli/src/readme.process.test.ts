@@ -15,7 +15,7 @@ it("the README's first screen works as it is written", { timeout: 300_000 }, asy
     await shell.run(`${home}; aether agent leave --force; aether cluster destroy --yes`);
     await shell.dispose();
   }, 60_000);
-  const start = `aether cluster bootstrap --config '${join(root, "fixtures/clusters/start.toml")}'`;
+  const start = `aether cluster bootstrap '${join(root, "fixtures/clusters/start.toml")}'`;
   const fetchUrl = `node -e 'fetch(process.argv[1]).then((answer) => answer.text()).then(console.log)' "$url"`;
   const answered = screen
     .replaceAll(/restore HEAD|cluster destroy/g, "$& --yes")

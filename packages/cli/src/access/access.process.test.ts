@@ -160,7 +160,7 @@ describe("access to workloads", { timeout: 120_000 }, () => {
 
   it("logs --follow of a finished job ends", async () => {
     await run("count", "seq 5", 'type = "job"');
-    expect(await sh("aether logs count --follow --lines 2")).toBe("4\n5\n");
+    expect(await sh("aether logs count --follow --limit 2")).toBe("4\n5\n");
   });
 
   it("cp reaches the volume of a job that has ended, and nothing beside it", async () => {
@@ -179,7 +179,7 @@ describe("access to workloads", { timeout: 120_000 }, () => {
     await expect(sh("aether deploy shop.toml")).rejects.toThrow(
       /is run before api\.1.*cancelled: job migrate has failed: migrate\.0: it ran into its timeout of 1 s\n {2}\| waits for a lock/s,
     );
-    expect(await sh("aether apps")).toMatch(/shop +migrate +failed +before api/);
+    expect(await sh("aether app list")).toMatch(/shop +migrate +failed +before api/);
   });
 
   it("a drain's deadline ends a run that hangs", async () => {

@@ -17,7 +17,7 @@ export const accessCommands: readonly CommandSpec[] = [
     about: "With several instances, each line begins with the name of its instance.",
     examples: [
       { line: "aether logs web", about: "all that the nodes keep" },
-      { line: "aether logs web --follow --lines 20", about: "also across restarts and moves" },
+      { line: "aether logs web --follow --limit 20", about: "also across restarts and moves" },
       { line: "aether logs web --instance 1 --previous", about: "before its last move or update" },
     ],
     args: [workload],

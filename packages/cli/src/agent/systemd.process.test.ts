@@ -29,7 +29,7 @@ describe.skipIf(obstacle !== null)(
       await lab.sh(`tar -ch ${parts.map(quoted).join(" ")} | sh machine.sh alpha run 'tar -xC /opt'
 sh machine.sh alpha run 'cat >/opt/node; chmod +x /opt/node' <${quoted(process.execPath)}`);
       await on(`printf '[cluster]\\nname = "lab"\\nsize = 1\\n[cloud]\\nprovider = "local"\\n[members]\\nagents = false\\n' >/root/c.toml
-aether cluster bootstrap --config /root/c.toml`);
+aether cluster bootstrap /root/c.toml`);
       made = JSON.parse(await on("aether agent token create --uses 4 -o json")) as typeof made;
     }, 600_000);
     afterAll(() => lab.close());

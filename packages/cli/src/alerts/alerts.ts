@@ -1,4 +1,4 @@
-/** `aether alerts`, and `alerts show|history|ack|silence|unsilence|silences`. */
+/** `aether alert list|show|history|ack` and `aether alert silence …`. */
 import { randomUUID } from "node:crypto";
 import { alertsLevel, asPattern, matches, someOf } from "@aether/core/alert/names";
 import type {
@@ -172,7 +172,7 @@ function patternOf(call: Invocation): string {
   if (/^[a-z0-9*-]{1,40}:[!-~]{1,256}$/.test(pattern)) return pattern;
   throw usage(
     `"${printable(call.arg("alert").slice(0, 60))}" names no alerts`,
-    "write RULE or RULE:SUBJECT, such as disk:box7; see: aether alerts",
+    "write RULE or RULE:SUBJECT, such as disk:box7; see: aether alert list",
   );
 }
 
@@ -187,9 +187,9 @@ async function named(api: Api, call: Invocation): Promise<string> {
   const ids = [...new Set(found.map(({ id }) => id))];
   const [first] = ids;
   if (first === undefined)
-    throw new Failure(exit.notFound, `no alert matches ${pattern}, now or within a week`, "see: aether alerts");
+    throw new Failure(exit.notFound, `no alert matches ${pattern}, now or within a week`, "see: aether alert list");
   if (ids.length > 1)
-    throw usage(`several alerts match: ${printable(someOf(ids, 10))}`, `name one, as in: aether alerts show ${printable(first)}`);
+    throw usage(`several alerts match: ${printable(someOf(ids, 10))}`, `name one, as in: aether alert show ${printable(first)}`);
   return first;
 }
 

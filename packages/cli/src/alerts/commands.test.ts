@@ -65,7 +65,7 @@ it("a rule refuses a bare share of a percent measure", async () => {
   expect(await typed("alerts rule set full --above swap --warning 0.8% --critical 80% --band 0")).toContain("0.8% or 80%");
   expect(await typed("alerts rule set full --critical 0.57")).toContain("write 57% or 0.57%");
   expect(await typed("alerts rule set disk --band 0.02")).toContain("write 2% or 0.02%");
-  expect(await typed("alerts rule set disk --warning 0.8")).toContain("aether thresholds set");
+  expect(await typed("alerts rule set disk --warning 0.8")).toContain("aether alert threshold set");
   expect(await typed("alerts rule set busy --above loadPerCpu --warning 0.8")).toContain("reaches 0.8");
   expect(await typed("alerts rule set busy --warning 80%")).toMatch(/^exit 2: .*not in percent/);
 });

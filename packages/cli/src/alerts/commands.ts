@@ -1,4 +1,4 @@
-/** `aether health` and `aether alerts …`, as data. */
+/** `aether health` and `aether alert …`, as data. */
 import { measureNames } from "@aether/core/telemetry/measures";
 import type { CommandSpec, Flag, Group } from "../shell/command.ts";
 import { allOutputs, reason, tableAndJson, timeout } from "../shell/flags.ts";
@@ -82,7 +82,7 @@ export const alertCommands: readonly CommandSpec[] = [
   {
     path: ["alert", "show"],
     summary: "Show one alert, what helps, and when it fired before",
-    examples: [{ line: "aether alerts show node-lost:box7", about: "" }],
+    examples: [{ line: "aether alert show node-lost:box7", about: "" }],
     args: [{ ...pattern, about: "RULE:SUBJECT; or a rule or pattern that has one alert" }],
     flags: [stale],
     outputs: tableAndJson,
@@ -93,8 +93,8 @@ export const alertCommands: readonly CommandSpec[] = [
     summary: "Say that you take care of an alert; its reminders stop",
     about: "It is told again when it gets worse, and when it is resolved.",
     examples: [
-      { line: "aether alerts ack disk:box7 --because 'cleaning up'", about: "" },
-      { line: "aether alerts ack node-lost", about: "all of a rule" },
+      { line: "aether alert ack disk:box7 --reason 'cleaning up'", about: "" },
+      { line: "aether alert ack node-lost", about: "all of a rule" },
     ],
     args: [pattern],
     flags: [note],
@@ -105,8 +105,8 @@ export const alertCommands: readonly CommandSpec[] = [
     path: ["alert", "silence", "add"],
     summary: "Tell nobody of some alerts for a time, also of those that fire later",
     examples: [
-      { line: "aether alerts silence '*:box7' --for 2h --because 'new disks'", about: "all about one node" },
-      { line: "aether alerts silence cpu --for 3d", about: "one rule" },
+      { line: "aether alert silence add '*:box7' --for 2h --reason 'new disks'", about: "all about one node" },
+      { line: "aether alert silence add cpu --for 3d", about: "one rule" },
     ],
     args: [pattern],
     flags: [text("for", "TIME", "how long: 30m, 2h, 7d; at most 30d (default 1h)"), note],
@@ -116,7 +116,7 @@ export const alertCommands: readonly CommandSpec[] = [
   {
     path: ["alert", "silence", "remove"],
     summary: "End a silence now",
-    examples: [{ line: "aether alerts unsilence '*:box7'", about: "" }],
+    examples: [{ line: "aether alert silence remove '*:box7'", about: "" }],
     args: [{ name: "alert", about: "as it was silenced" }],
     flags: [],
     outputs: tableAndJson,
@@ -125,7 +125,7 @@ export const alertCommands: readonly CommandSpec[] = [
   {
     path: ["alert", "silence", "list"],
     summary: "Show the silences",
-    examples: [{ line: "aether alerts silences", about: "" }],
+    examples: [{ line: "aether alert silence list", about: "" }],
     args: [],
     flags: [stale],
     outputs: tableAndJson,
@@ -136,8 +136,8 @@ export const alertCommands: readonly CommandSpec[] = [
     summary: "Show when alerts fired, the newest first",
     about: "An alert is kept for a week after it was resolved, with the last 11 times that it fired.",
     examples: [
-      { line: "aether alerts history", about: "" },
-      { line: "aether alerts history '*:box7'", about: "all about one node" },
+      { line: "aether alert history", about: "" },
+      { line: "aether alert history '*:box7'", about: "all about one node" },
     ],
     args: [{ ...pattern, optional: true }],
     flags: [{ name: "limit", kind: "integer", placeholder: "N", about: "at most so many (default 100)" }, stale],
@@ -148,8 +148,8 @@ export const alertCommands: readonly CommandSpec[] = [
     path: ["alert", "receiver", "test"],
     summary: "Have the leader send a test message, and say whether it arrived",
     examples: [
-      { line: "aether alerts test ops", about: "" },
-      { line: "aether alerts test", about: "to all receivers that are not paused" },
+      { line: "aether alert receiver test ops", about: "" },
+      { line: "aether alert receiver test", about: "to all receivers that are not paused" },
     ],
     args: [{ ...receiverName, optional: true }],
     flags: [timeout("how long to wait (default 90s)")],
@@ -159,7 +159,7 @@ export const alertCommands: readonly CommandSpec[] = [
   {
     path: ["alert", "rule", "list"],
     summary: "Show all rules, the built-in ones too",
-    examples: [{ line: "aether alerts rule list", about: "" }],
+    examples: [{ line: "aether alert rule list", about: "" }],
     args: [],
     flags: [stale],
     outputs: allOutputs,
@@ -172,11 +172,11 @@ export const alertCommands: readonly CommandSpec[] = [
       "What you do not name stays as it is. Levels are in the measure's unit: percent\n" +
       "(80 or 80%), °C or a count. `none` removes a level, a group or --subjects.",
     examples: [
-      { line: "aether alerts rule set cpu --off", about: "switch a built-in rule off" },
-      { line: "aether alerts rule set node-lost --for 5m --severity critical", about: "change one" },
-      { line: "aether alerts rule set hot --above temperature --warning 75 --critical 90 --band 5", about: "" },
-      { line: "aether alerts rule set leak --rises memory --warning 30 --over 1h --pool web", about: "" },
-      { line: "aether alerts rule set shop --condition workload-failing --subjects 'shop-*' --for 1m", about: "" },
+      { line: "aether alert rule set cpu --off", about: "switch a built-in rule off" },
+      { line: "aether alert rule set node-lost --for 5m --severity critical", about: "change one" },
+      { line: "aether alert rule set hot --above temperature --warning 75 --critical 90 --band 5", about: "" },
+      { line: "aether alert rule set leak --rises memory --warning 30 --over 1h --pool web", about: "" },
+      { line: "aether alert rule set shop --condition workload-failing --subjects 'shop-*' --for 1m", about: "" },
     ],
     args: [ruleName],
     flags: [
@@ -204,7 +204,7 @@ export const alertCommands: readonly CommandSpec[] = [
   {
     path: ["alert", "rule", "remove"],
     summary: "Remove a rule, or give a built-in one its defaults again",
-    examples: [{ line: "aether alerts rule remove hot", about: "" }],
+    examples: [{ line: "aether alert rule remove hot", about: "" }],
     args: [ruleName],
     flags: [],
     outputs: tableAndJson,
@@ -213,7 +213,7 @@ export const alertCommands: readonly CommandSpec[] = [
   {
     path: ["alert", "receiver", "list"],
     summary: "Show the receivers, and whether messages reach them",
-    examples: [{ line: "aether alerts receiver list", about: "" }],
+    examples: [{ line: "aether alert receiver list", about: "" }],
     args: [],
     flags: [stale],
     outputs: allOutputs,
@@ -226,13 +226,13 @@ export const alertCommands: readonly CommandSpec[] = [
       "What you do not name stays as it is, and `none` removes it. REF is a secret under\n" +
       "alerts/, written in single quotes: '${secrets:alerts/NAME}'.",
     examples: [
-      { line: "aether alerts receiver set ops --type slack --url '${secrets:alerts/slack}'", about: "" },
-      { line: "aether alerts receiver set night --type pagerduty --token '${secrets:alerts/pd}' --severity critical", about: "" },
+      { line: "aether alert receiver set ops --type slack --url '${secrets:alerts/slack}'", about: "" },
+      { line: "aether alert receiver set night --type pagerduty --token '${secrets:alerts/pd}' --severity critical", about: "" },
       {
-        line: "aether alerts receiver set mail --type email --url smtp://mx:25 --from a@example.org --to b@example.org",
+        line: "aether alert receiver set mail --type email --url smtp://mx:25 --from-address a@example.org --to-address b@example.org",
         about: "",
       },
-      { line: "aether alerts receiver set alive --type heartbeat --url '${secrets:alerts/ping}'", about: "" },
+      { line: "aether alert receiver set alive --type heartbeat --url '${secrets:alerts/ping}'", about: "" },
     ],
     args: [receiverName],
     flags: [

@@ -124,7 +124,7 @@ const stories: readonly (readonly [
   ],
   [
     "fence-unproven:box7 critical",
-    "aether fence confirm box7 --because TEXT",
+    "aether fence confirm box7 --reason TEXT",
     [
       sample(FenceRequested.type, { cause: "operator" }),
       sample("FenceLevelStarted"),

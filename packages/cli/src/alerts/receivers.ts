@@ -1,4 +1,4 @@
-/** `aether alerts receiver …` and `aether alerts test`. */
+/** `aether alert receiver …` and `aether alert receiver test`. */
 import { randomUUID, X509Certificate } from "node:crypto";
 import type * as Schema from "effect/Schema";
 import { RuleName } from "@aether/core/alert/events";
@@ -21,7 +21,7 @@ import { checked, nameOf, parseList } from "../tenancy/change.ts";
 import { didYouMean, hinted, nearReceiver } from "./near-names.ts";
 import { withAlerts } from "./with-alerts.ts";
 
-const help = "see: aether alerts receiver set --help";
+const help = "see: aether alert receiver set --help";
 
 function targetText(target: Target): string {
   if (target.type === "command") return `${target.program} on ${target.node ?? "the leader"}`;
@@ -66,7 +66,7 @@ export const list = withAlerts(async (api, call, shell) => {
   );
   for (const { name, fault, state } of answer.receivers) {
     if (state === "restored")
-      shell.err(`warning: ${name} has come from a backup, and is paused: aether alerts receiver resume ${name}\n`);
+      shell.err(`warning: ${name} has come from a backup, and is paused: aether alert receiver resume ${name}\n`);
     else if (fault !== null) shell.err(`warning: ${name} fails since ${momentText(fault.since)}: ${printable(fault.text)}\n`);
   }
   return exit.done;
@@ -94,11 +94,11 @@ export const set = withAlerts(async (api, call, shell) => {
   };
   if (body.groupMs > 3_600_000) throw usage("--group is at most 1h", help);
   const { index } = await api.call<Written>("PUT", apiPaths.receivers.set(name), { body, idempotencyKey: randomUUID() });
-  printResult(call, shell, { name, ...body, index }, `receiver ${name} is set; to try it: aether alerts test ${name}`);
+  printResult(call, shell, { name, ...body, index }, `receiver ${name} is set; to try it: aether alert receiver test ${name}`);
   if (target.type === "webhook" && target.secret === undefined)
     shell.err("note: its requests are not signed; --secret signs them\n");
   if (before?.state === "paused" || before?.state === "restored")
-    shell.err(`note: it is paused; to go on: aether alerts receiver resume ${name}\n`);
+    shell.err(`note: it is paused; to go on: aether alert receiver resume ${name}\n`);
   return exit.done;
 });
 
@@ -175,7 +175,7 @@ export const test = withAlerts(async (api, call, shell) => {
   const active = async () =>
     (await readReceivers(api)).flatMap(({ name, state }) => (state === "paused" || state === "restored" ? [] : name));
   const names = call.args["name"] === undefined ? await active() : [nameOf(call, RuleName)];
-  if (names.length === 0) throw new Failure(exit.notFound, "there is no receiver to test", "see: aether alerts receiver list");
+  if (names.length === 0) throw new Failure(exit.notFound, "there is no receiver to test", "see: aether alert receiver list");
   for (const name of names)
     await api
       .call<Written>("POST", apiPaths.receivers.test(name), { idempotencyKey: randomUUID() })
@@ -184,7 +184,7 @@ export const test = withAlerts(async (api, call, shell) => {
     what: "the leader has sent the test",
     withinMs: call.duration("timeout") ?? 90_000,
     everyMs: 100,
-    hint: "see: aether alerts receiver list",
+    hint: "see: aether alert receiver list",
   };
   const tests = await waitFor(waiting, async () => {
     const all = await readReceivers(api);

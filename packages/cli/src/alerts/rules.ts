@@ -1,4 +1,4 @@
-/** `aether alerts rule list|set|remove`. */
+/** `aether alert rule list|set|remove`. */
 import { randomUUID } from "node:crypto";
 import { RuleName } from "@aether/core/alert/events";
 import type { RuleSettings } from "@aether/core/alert-rule/events";
@@ -21,7 +21,7 @@ import { didYouMean, hinted, nearRule } from "./near-names.ts";
 import { scopeOf } from "./scope.ts";
 import { withAlerts } from "./with-alerts.ts";
 
-const help = "see: aether alerts rule set --help";
+const help = "see: aether alert rule set --help";
 const numberFlags = ["warning", "critical", "band"];
 
 const stateText = ({ effective, builtIn, version }: RuleShown): string =>

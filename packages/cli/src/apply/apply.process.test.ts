@@ -40,7 +40,7 @@ describe("aether cluster apply", () => {
   it("is what bootstrap points to when the file has changed, and changes nothing itself", async () => {
     write('[backup]\ninterval = "2h"\n');
     const again = await operator.run("cluster", "bootstrap", "--config", changed, "-o", "json");
-    expect(again.stderr).toContain(`aether cluster apply --config ${changed}`);
+    expect(again.stderr).toContain(`aether cluster apply ${changed}`);
     expect(JSON.parse(again.stdout)).toMatchObject({ state: "ready", differs: ["backup.interval"] });
     const plan = await operator.run("cluster", "bootstrap", "--config", changed, "--dry-run");
     expect(plan.stdout).toMatch(/^apply exists, with 3 nodes .*: a run would make nothing and change nothing\n/);

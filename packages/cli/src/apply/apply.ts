@@ -70,7 +70,7 @@ async function contextFor(name: string, call: Invocation, shell: Shell): Promise
   throw new Failure(
     exit.rejected,
     message,
-    "make it first: aether cluster bootstrap --config FILE; one made elsewhere needs its context here",
+    "make it first: aether cluster bootstrap FILE; one made elsewhere needs its context here",
   );
 }
 
@@ -236,9 +236,8 @@ function summary(
   const count = changes.filter(({ change }) => change !== "scale").length;
   const same = `${name} has all${count < changes.length ? " but the size" : ""} that ${file} says`;
   if (waiting.length > 0)
-    return `an older Raft timing is still used by ${waiting.join(", ")}; go on: aether cluster apply --config ${file}`;
-  if (call.switched("dry-run"))
-    return count === 0 ? same : `nothing was changed; apply it: aether cluster apply --config ${file}`;
+    return `an older Raft timing is still used by ${waiting.join(", ")}; go on: aether cluster apply ${file}`;
+  if (call.switched("dry-run")) return count === 0 ? same : `nothing was changed; apply it: aether cluster apply ${file}`;
   const parts = [
     count === 0 ? same : `${name} has taken ${counted(count, "changed key")} of ${file}`,
     renewed.length === 0 ? "" : `; ${renewed.join(", ")} got the token of the backups' remote`,

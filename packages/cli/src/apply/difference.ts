@@ -18,7 +18,7 @@ export const differencesFrom = (cluster: ClusterAnswer, plan: Compared): readonl
 
 export function changeText(change: Change, { wanted }: Pick<Difference, "wanted">): string {
   if (typeof change === "object") return `cannot change: ${change.never}`;
-  if (change === "scale") return `not by this command: aether cluster scale --nodes ${String(wanted)}`;
+  if (change === "scale") return `not by this command: aether cluster scale --members ${String(wanted)}`;
   if (change === "machines") return "for machines made from now on";
   return change === "restart" ? "restarts members, one at a time" : "at once";
 }

@@ -41,5 +41,5 @@ async function askCluster({ name }: Journal, shell: Shell): Promise<ClusterAnswe
 /** `cluster apply` changes all but the size. */
 export const remedyFor = (keys: readonly string[], { file, size }: ClusterPlan): string =>
   keys.every((key) => key === "cluster.size")
-    ? `for that size: aether cluster scale --nodes ${size}`
-    : `apply the file: aether cluster apply --config ${file}`;
+    ? `for that size: aether cluster scale --members ${size}`
+    : `apply the file: aether cluster apply ${file}`;

@@ -47,7 +47,7 @@ export const artifactCommands: readonly CommandSpec[] = [
     path: ["artifact", "remove"],
     summary: "Remove a version that no workload uses",
     about: "Members free its disk space within 15 minutes, unless a kept backup names it.",
-    examples: [{ line: "aether artifact delete my-service:1.2.0", about: "" }],
+    examples: [{ line: "aether artifact remove my-service:1.2.0", about: "" }],
     args: [artifact],
     flags: [],
     outputs: tableAndJson,

@@ -6,7 +6,7 @@ import { exit } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import { artifactPath } from "./artifacts.ts";
 
-/** `aether artifact delete ARTIFACT`. */
+/** `aether artifact remove ARTIFACT`. */
 export const run: Run = async (call, shell) => {
   const path = artifactPath(call.arg("artifact"));
   const { index, answer } = await withAgents(call, shell, ({ api }) =>

@@ -36,7 +36,7 @@ describe("backups of a cluster", () => {
     expect(await run("backup list")).toMatchObject({
       code: exit.done,
       stdout: "",
-      stderr: expect.stringContaining("aether backup trigger"),
+      stderr: expect.stringContaining("aether backup create"),
     });
     expectExit(await run("backup show"), exit.notFound);
     expectExit(await run("backup restore --yes"), exit.notFound);

@@ -74,8 +74,8 @@ const deeds: readonly CommandSpec[] = [
     path: ["backup", "create"],
     summary: "Back up now, and wait until enough members hold the commit",
     examples: [
-      { line: "aether backup trigger", about: "before a large change, for instance" },
-      { line: "aether backup trigger --detach", about: "only ask for it" },
+      { line: "aether backup create", about: "before a large change, for instance" },
+      { line: "aether backup create --detach", about: "only ask for it" },
     ],
     args: [],
     flags: [
@@ -137,7 +137,7 @@ const deeds: readonly CommandSpec[] = [
       "cluster. `aether cluster status` shows the result.",
     examples: [
       { line: "aether backup drill", about: "the newest commit of the cluster" },
-      { line: "aether backup drill --from /mnt/backup.git@4f1c2ab9", about: "a commit of another repository" },
+      { line: "aether backup drill --from-backup /mnt/backup.git@4f1c2ab9", about: "a commit of another repository" },
       { line: "aether backup drill --every 24h", about: "every day, until Ctrl-C" },
     ],
     args: [],

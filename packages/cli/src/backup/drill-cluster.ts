@@ -195,7 +195,7 @@ async function expectThere(api: Api, commit: string, timeoutMs: number): Promise
 async function copyRepository(api: Api, dir: string): Promise<void> {
   for (let tries = 1; ; tries++) {
     const listing = await api.call<RepositoryListing>("GET", apiPaths.repository.list);
-    if (listing.head === null) throw new Failure(exit.notFound, "there is no backup yet", "aether backup trigger makes one");
+    if (listing.head === null) throw new Failure(exit.notFound, "there is no backup yet", "aether backup create makes one");
     const source = {
       listing: () => Promise.resolve(listing),
       read: (file: string) => bytesOf(api, apiPaths.repository.file(file)),

@@ -17,7 +17,7 @@ export const run: Run = async (call, shell) => {
     const limit = call.integer("limit") ?? rowsByDefault;
     const answer = await connection.api.call<BackupsAnswer>("GET", `${apiPaths.backups.list}?limit=${limit}`);
     if (call.output === "json") shell.out(`${JSON.stringify(answer)}\n`);
-    else if (answer.backups.length === 0) shell.err("no backup yet: aether backup trigger makes one\n");
+    else if (answer.backups.length === 0) shell.err("no backup yet: aether backup create makes one\n");
     else shell.out(renderTable(columnsAt(Date.now()), answer.backups, call.output === "wide", shell.columns));
     return exit.done;
   } finally {

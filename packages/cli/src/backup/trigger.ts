@@ -12,7 +12,7 @@ import { shortCommit } from "../repository/commit-text.ts";
 
 const waitMs = 300_000;
 
-/** `aether backup trigger`. */
+/** `aether backup create`. */
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const progress = follow(shell);

@@ -177,7 +177,7 @@ const readyText = (ready: ReadyCluster, isRestored: boolean): string =>
 
 /** A cluster that was found or restored may have agents and applications already. */
 function nextText(runsWorkloads: boolean | undefined): string {
-  if (runsWorkloads === undefined) return "next: aether cluster status · aether apps · aether dashboard";
+  if (runsWorkloads === undefined) return "next: aether cluster status · aether app list · aether dashboard";
   return runsWorkloads
     ? "next: aether init · aether deploy · aether dashboard"
     : "its members run no workloads; next: aether cluster scale --agents 1 · aether cluster status";

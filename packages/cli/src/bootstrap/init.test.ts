@@ -35,8 +35,8 @@ describe("aether cluster init", () => {
     expect(readFileSync(file, "utf8")).toMatch(/^name = "staging"$/m);
     const secret = /> (\S+)\)/.exec(said)?.[1];
     expect(secret).toBe("/home/ada/.aether/secrets/staging/secret");
-    expect(said).toContain(`aether cloud check --config ${file}`);
-    expect(said).toContain(`aether cluster bootstrap --config ${file}`);
+    expect(said).toContain(`aether cloud check ${file}`);
+    expect(said).toContain(`aether cluster bootstrap ${file}`);
     expect(JSON.parse(await init(join(folder, "cluster.toml"), "-o", "json"))).toMatchObject({ name: "dev", provider: "local" });
   });
 

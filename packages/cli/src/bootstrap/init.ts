@@ -91,8 +91,8 @@ const credentials: Readonly<Record<Provider, string | null>> = {
 
 function nextCommands(file: string, provider: Provider, name: string, home: string): readonly string[] {
   const path = shellWord(file);
-  const bootstrap = [`aether cluster bootstrap --config ${path} --dry-run`, `aether cluster bootstrap --config ${path}`];
-  if (provider === "hosts") return [`aether cloud check --config ${path}`, ...bootstrap];
+  const bootstrap = [`aether cluster bootstrap ${path} --dry-run`, `aether cluster bootstrap ${path}`];
+  if (provider === "hosts") return [`aether cloud check ${path}`, ...bootstrap];
   const access = credentials[provider];
   if (access === null) return bootstrap;
   const secret = join(secretsFolder(home), secretPathOf(name));
@@ -100,7 +100,7 @@ function nextCommands(file: string, provider: Provider, name: string, home: stri
     `mkdir -p ${shellWord(dirname(secret))} && (umask 077; openssl rand -hex 32 > ${shellWord(secret)})     # keep a copy of it`,
     access,
     "aether cloud bundle aether.tar.gz     # put it where machines can fetch it, and its line bundle_url into the file",
-    `aether cloud check --config ${path}`,
+    `aether cloud check ${path}`,
     ...bootstrap,
   ];
 }

@@ -36,11 +36,11 @@ it("names what ended with the old cluster's machines, and nothing that a box bri
     "aether cluster scale --agents 1",
     "aether node label a1 rack=r7 --max-cpu 500m",
     "aether node undrain box2",
-    "aether entrance open a1",
+    "aether ingress open a1",
     "aether volume restore db.0.data",
     "aether volume remove cache.0.data",
-    "aether volume backups VOLUME --refresh",
-    "aether alerts receiver resume ops",
+    "aether volume backup list VOLUME --refresh",
+    "aether alert receiver resume ops",
   ]);
   for (const command of typed) parse(command);
 });

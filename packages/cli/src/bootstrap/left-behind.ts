@@ -34,7 +34,7 @@ const descriptions: Readonly<Record<string, Describe>> = {
       ? null
       : {
           what: `the entrance on ${id}${isMemberName(id) ? ", with its settings" : ""}`,
-          command: line("entrance open", id, ...entranceFlags(settings)),
+          command: line("ingress open", id, ...entranceFlags(settings)),
         },
   volume: (id, row: VolumeRow, isGone, hasRepository) => {
     if (!row.used || !isGone(row.node) || isShared(row.driver)) return null;
@@ -49,8 +49,8 @@ const descriptions: Readonly<Record<string, Describe>> = {
   workload: (id, { state }: Workload, _isGone, hasRepository) =>
     !hasRepository(id) || state === "removed"
       ? null
-      : { what: `the list of backups of each volume of ${id}`, command: "aether volume backups VOLUME --refresh" },
-  receiver: (id) => ({ what: `receiver ${id} is paused`, command: line("alerts receiver resume", id) }),
+      : { what: `the list of backups of each volume of ${id}`, command: "aether volume backup list VOLUME --refresh" },
+  receiver: (id) => ({ what: `receiver ${id} is paused`, command: line("alert receiver resume", id) }),
   feed: (id) => ({
     what: `feed ${id}; its settings are in feeds/ of the backup`,
     command: `${line("service feed set", id)} --help`,

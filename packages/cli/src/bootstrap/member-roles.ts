@@ -60,7 +60,7 @@ function warnOfIdentity({ plan: { cloud }, steps }: Bootstrap): void {
 
 async function awaitEntrances(w: AgentWork, names: readonly string[]): Promise<ReadonlyMap<string, EntranceShown>> {
   let found = new Map<string, EntranceShown>();
-  await untilNone(w, "the entrances have started", "see: aether entrance list; then run this again", async () => {
+  await untilNone(w, "the entrances have started", "see: aether ingress list; then run this again", async () => {
     found = new Map((await readEntrances(w.connection.api)).entrances.map((one) => [one.node, one]));
     return names.filter((name) => !["serving", "failed"].includes(found.get(name)?.state ?? ""));
   });
@@ -70,7 +70,7 @@ async function awaitEntrances(w: AgentWork, names: readonly string[]): Promise<R
 /** Its URL for this computer, which in a cloud has the public address; none, with a warning, when it is not reached. */
 async function reach(b: Bootstrap, node: JournalNode, entrance: EntranceShown | undefined): Promise<readonly string[]> {
   if (entrance?.state !== "serving") {
-    const remedy = `choose other ports: aether entrance open ${node.name} --http-port N --https-port N`;
+    const remedy = `choose other ports: aether ingress open ${node.name} --http-port N --https-port N`;
     b.steps.warn(`the entrance ${node.name} does not serve: ${printable(entrance?.message ?? "")}; ${remedy}`);
     return [];
   }

@@ -1,4 +1,4 @@
-/** `aether cloud check --config FILE`: could this cluster be made there, by this person, now. */
+/** `aether cloud check FILE`: could this cluster be made there, by this person, now. */
 import { readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Run } from "../shell/command.ts";
 import { exit, usage } from "../shell/failure.ts";

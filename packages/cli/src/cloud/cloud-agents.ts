@@ -21,7 +21,7 @@ export async function prepareAgents(s: Scaling, count: number): Promise<AgentPro
   const { name, state, configuration } = await s.connection.api.call<ClusterAnswer>("GET", apiPaths.cluster.get);
   const settings = cloudSettingsOf(configuration);
   if (settings === null || state !== "ready")
-    throw new Failure(exit.notReady, `${name} cannot make machines yet`, "finish it: aether cluster bootstrap --config FILE");
+    throw new Failure(exit.notReady, `${name} cannot make machines yet`, "finish it: aether cluster bootstrap FILE");
   if (count > 0) s.shell.err(`note: ${await estimate(s, settings, count)}\n`);
   await recordCount(s, Math.max(count, s.journal?.agents ?? 0));
   const needs = `agents must reach the members' port ${agentPortOf(settings.nodePort)}, and need a bundle_url or image of 0.3.0 or later`;

@@ -22,11 +22,7 @@ export async function startInCloud(
 ): Promise<readonly string[]> {
   const { journal, say } = m;
   if (journal.identity === null || !journal.formed) {
-    throw new Failure(
-      exit.rejected,
-      `${journal.name} has not been formed yet`,
-      "finish it: aether cluster bootstrap --config FILE",
-    );
+    throw new Failure(exit.rejected, `${journal.name} has not been formed yet`, "finish it: aether cluster bootstrap FILE");
   }
   const cloud = await providerFor(journal, m.folder, m.shell);
   const instances = await provider(cloud.compute.list(ownLabels(journal)));

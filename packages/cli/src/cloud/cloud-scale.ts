@@ -59,9 +59,5 @@ function machineText(machine: InstanceAnswer | null): string {
 export function refusalOf(name: string, { tag, code, requestId, message }: NonNullable<InstanceAnswer["fault"]>): Failure {
   const facts = [tag, code === "" ? "" : `code ${code}`, requestId === "" ? "" : `request ${requestId}`];
   const words = `the vendor makes no machine for ${name}: ${message} (${facts.filter((one) => one !== "").join(", ")})`;
-  return new Failure(
-    exit.failed,
-    words,
-    `put that right, then: aether node retry ${name}; aether cloud check --config FILE tells more`,
-  );
+  return new Failure(exit.failed, words, `put that right, then: aether node retry ${name}; aether cloud check FILE tells more`);
 }

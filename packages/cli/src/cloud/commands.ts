@@ -9,8 +9,8 @@ export const cloudCommands: readonly CommandSpec[] = [
       "For provider hosts it checks every machine and the port between every pair.\n" +
       "Creates nothing. Exits with 1 if a check fails.",
     examples: [
-      { line: "aether cloud check --config cluster.toml", about: "a table, with a hint for each thing that is wrong" },
-      { line: "aether cloud check --config cluster.toml -o json", about: "for programs" },
+      { line: "aether cloud check cluster.toml", about: "a table, with a hint for each thing that is wrong" },
+      { line: "aether cloud check cluster.toml -o json", about: "for programs" },
     ],
     args: [{ name: "file", flag: "config", about: "the cluster's file", completion: "file" }],
     flags: [{ name: "config", kind: "text", placeholder: "FILE", about: "the cluster's file", completion: "file" }],
@@ -25,8 +25,8 @@ export const cloudCommands: readonly CommandSpec[] = [
       "in the account may belong to other people: check before you delete. --delete\n" +
       "asks for each cluster's name: even with --yes if its members answer, or if\nmachines of its agents run.",
     examples: [
-      { line: "aether cloud orphans --config cluster.toml", about: "in the account and region of that file" },
-      { line: "aether cloud orphans --config cluster.toml --delete", about: "… and delete them, cluster by cluster" },
+      { line: "aether cloud orphans cluster.toml", about: "in the account and region of that file" },
+      { line: "aether cloud orphans cluster.toml --delete", about: "… and delete them, cluster by cluster" },
     ],
     args: [
       {

@@ -92,7 +92,7 @@ describe("a cluster in an operator's hands", () => {
   it("sets thresholds within their rules", async () => {
     expect(await operator.json("thresholds", "set", "cpu_warning", "0.75")).toMatchObject({ key: "cpu_warning", value: 0.75 });
     expect((await operator.run("thresholds", "set", "cpu_warnig", "0.7")).stderr).toContain(
-      "did you mean: aether thresholds set cpu_warning 0.7",
+      "did you mean: aether alert threshold set cpu_warning 0.7",
     );
     expectExit(await operator.run("thresholds", "set", "cpu_warning", "75"), exit.usage);
     const above = await operator.run("thresholds", "set", "cpu_warning", "0.95");

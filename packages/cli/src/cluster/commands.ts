@@ -45,10 +45,10 @@ export const clusterCommands: readonly CommandSpec[] = [
       "certificate).",
     examples: [
       { line: "aether cluster bootstrap", about: "three members on this computer, or what cluster.toml here says" },
-      { line: "aether cluster bootstrap --config cluster.toml", about: "create it, or resume" },
-      { line: "aether cluster bootstrap --config cluster.toml -o json", about: "… and print what was made as JSON" },
-      { line: "aether cluster bootstrap --config cluster.toml --dry-run", about: "what it would make, and what that costs" },
-      { line: "aether cluster bootstrap --config cluster.toml --from-backup /mnt/backup.git@4f1c2ab9", about: "with that state" },
+      { line: "aether cluster bootstrap cluster.toml", about: "create it, or resume" },
+      { line: "aether cluster bootstrap cluster.toml -o json", about: "… and print what was made as JSON" },
+      { line: "aether cluster bootstrap cluster.toml --dry-run", about: "what it would make, and what that costs" },
+      { line: "aether cluster bootstrap cluster.toml --from-backup /mnt/backup.git@4f1c2ab9", about: "with that state" },
     ],
     args: [
       {
@@ -94,8 +94,8 @@ export const clusterCommands: readonly CommandSpec[] = [
       "restart, or cannot change. Then it asks. Restarts keep the quorum. If\n" +
       "interrupted, run it again.",
     examples: [
-      { line: "aether cluster apply --config cluster.toml --dry-run", about: "what differs, and nothing else" },
-      { line: "aether cluster apply --config cluster.toml", about: "asks, then applies it" },
+      { line: "aether cluster apply cluster.toml --dry-run", about: "what differs, and nothing else" },
+      { line: "aether cluster apply cluster.toml", about: "asks, then applies it" },
     ],
     args: [{ name: "file", flag: "config", about: "the cluster's file", completion: "file" }],
     flags: [
@@ -146,8 +146,8 @@ export const clusterCommands: readonly CommandSpec[] = [
       "quorum. --agents counts the agents that the provider makes (a1, a2, …), not\n" +
       "those of members or boxes that joined by hand. If interrupted, run it again.",
     examples: [
-      { line: "aether cluster scale --nodes 5", about: "to five members" },
-      { line: "aether cluster scale --nodes 3", about: "back to three" },
+      { line: "aether cluster scale --members 5", about: "to five members" },
+      { line: "aether cluster scale --members 3", about: "back to three" },
       { line: "aether cluster scale --agents 5", about: "five agents beside the members" },
     ],
     args: [],

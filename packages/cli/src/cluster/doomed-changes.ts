@@ -18,7 +18,7 @@ export async function doomedChanges(home: string, name: string): Promise<string>
       const { api } = connection;
       const { last, pushed, schedule } = await api.call<BackupsAnswer>("GET", `${apiPaths.backups.list}?limit=1`, options);
       const commit = (schedule.remote === null ? last : pushed)?.commit;
-      const advice = `to keep that, first: aether backup trigger\n${schedule.remote === null ? "" : "then: aether backup push\n"}`;
+      const advice = `to keep that, first: aether backup create\n${schedule.remote === null ? "" : "then: aether backup push\n"}`;
       if (commit === undefined) return `warning: no backup that stays has this cluster's state; ${advice}`;
       // After long failures the pushed commit may be one that the members keep no more.
       if (commit !== last?.commit) return `warning: the newest backup is not at the remote; ${advice}`;

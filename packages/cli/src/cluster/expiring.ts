@@ -62,7 +62,7 @@ async function people(connection: Connection, home: string, members: readonly Me
     const row = rowOf.get(name);
     if (until < Date.now() || (row !== undefined && (row.revoked !== null || row.issue > issue))) continue;
     const renewing =
-      issue === 0 ? "renew it: aether cluster bootstrap --config FILE" : "their next command that reaches a quorum renews it";
+      issue === 0 ? "renew it: aether cluster bootstrap FILE" : "their next command that reaches a quorum renews it";
     all.set(name, {
       role,
       name,

@@ -2,7 +2,7 @@
 import { someNames } from "../provision/agents.ts";
 import type { Shell } from "../shell/shell.ts";
 
-export const findMachines = "aether cloud orphans --config FILE";
+export const findMachines = "aether cloud orphans FILE";
 
 export function noteReleasedMachines(shell: Pick<Shell, "err">, names: readonly string[]): void {
   if (names.length === 0) return;

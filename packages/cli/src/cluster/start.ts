@@ -67,11 +67,7 @@ export const run: Run = async (call, shell) => {
 async function startMissing(journal: Journal, folder: ClusterFolder, say: (text: string) => void): Promise<readonly string[]> {
   const { identity } = journal;
   if (identity === null || !journal.formed) {
-    throw new Failure(
-      exit.rejected,
-      `${journal.name} has not been formed yet`,
-      "finish it: aether cluster bootstrap --config FILE",
-    );
+    throw new Failure(exit.rejected, `${journal.name} has not been formed yet`, "finish it: aether cluster bootstrap FILE");
   }
   const cloud = localProvider(journal.name, folder);
   const instances = await provider(cloud.compute.list(clusterLabels(journal.name)));

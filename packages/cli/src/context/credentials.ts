@@ -19,7 +19,7 @@ export async function readCredentials(context: Context): Promise<Credentials> {
       throw new Failure(exit.failed, `context ${context.name}: ${error.message}`, hint);
     });
   const damaged = (path: string, what: string): Failure => {
-    const hint = "import the access file again, or where the cluster was made: aether cluster bootstrap --config FILE";
+    const hint = "import the access file again, or where the cluster was made: aether cluster bootstrap FILE";
     return new Failure(exit.failed, `context ${context.name}: ${path} is not ${what}`, hint);
   };
   if (!existsSync(context.key) && loginIdOf((await readPerson(context.certificate))?.name ?? "") !== undefined)
@@ -84,7 +84,7 @@ const cureFor = ({ name, role, issue }: Person): string =>
   loginIdOf(name) !== undefined
     ? "run aether login"
     : issue === 0
-      ? "issue it anew where the cluster was made, with the cluster secret at hand: aether cluster bootstrap --config FILE"
+      ? "issue it anew where the cluster was made, with the cluster secret at hand: aether cluster bootstrap FILE"
       : `ask an operator for a new access file (${addLine(name, role)}), then: aether context import FILE`;
 
 export function isKeyOf(certificate: X509Certificate, key: string): boolean {

@@ -12,7 +12,7 @@ export const run: Run = async (call, shell) => {
     return exit.done;
   }
   if (contexts.length === 0) {
-    shell.err("no cluster is known yet; make one: aether cluster init, then aether cluster bootstrap --config cluster.toml\n");
+    shell.err("no cluster is known yet; make one: aether cluster init, then aether cluster bootstrap cluster.toml\n");
     return exit.done;
   }
   const table = renderTable(

@@ -31,7 +31,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     await typed(
       `(cat fixtures/clusters/start.toml; printf '[members]\\nentrances = false\\n[backup]\\ndebounce = "1h"\\n') > start.toml`,
     );
-    await typed("aether cluster bootstrap --config start.toml && aether entrance open n1");
+    await typed("aether cluster bootstrap start.toml && aether ingress open n1");
     await typed("aether run fixtures/workloads/hello.toml");
     await typed('cp fixtures/applications/shop/* . && sed -i \'s/"1m"/"30m"/; s/instances = 2/instances = 1/\' blueprint.toml');
     address = /http:\S+$/.exec(await typed("aether deploy blueprint.toml"))![0];
@@ -103,7 +103,9 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     await tab.link("hello").press("Enter");
     await tab.sees("listening on port", tab.page.getByRole("log"));
     expect(await tab.page.evaluate("document.activeElement.tagName")).toBe("MAIN");
-    const { bids } = JSON.parse(await typed("aether auction show hello -o json")) as { bids: { node: string; score: number }[] };
+    const { bids } = JSON.parse(await typed("aether workload auction show hello -o json")) as {
+      bids: { node: string; score: number }[];
+    };
     for (const { node, score } of bids) await tab.sees(new RegExp(`${node}.* ${score}`), tab.region(/^Auction/).getByRole("row"));
     const [instance] = /127[\d.]+:\d+/.exec(await tab.region("Instances").innerText())!;
     await fetch(`http://${instance}/seen-at-once`);
@@ -120,19 +122,19 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
   });
 
   it("a backup tells what a restore would change, and restores it", async () => {
-    await typed("aether settings set motto calm");
+    await typed("aether setting set motto calm");
     await tab.link("Backups").click();
     await tab.button("Back up now").click();
     await tab.sees("The newest backup holds the present state");
     backup = /\b[0-9a-f]{7,}\b/.exec(await typed("aether backup list"))![0];
-    await typed(`aether settings set motto ${quoted(markup)}`);
+    await typed(`aether setting set motto ${quoted(markup)}`);
     await tab.page.getByRole("link", { name: backup.slice(0, 7) }).click();
     await tab.sees(`${markup} → calm`);
     expect(await tab.barriers()).toEqual([]);
     await tab.button("Restore…").click();
     await confirm("Restore");
     await tab.page.locator(".notice .good").waitFor();
-    await expect.poll(() => typed("aether settings get motto"), { interval: 500 }).toContain("calm");
+    await expect.poll(() => typed("aether setting show motto"), { interval: 500 }).toContain("calm");
   });
 
   it("the log is searched, and shows the world as it was, read-only", async () => {
@@ -193,10 +195,10 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     expect(await tab.barriers()).toEqual([]);
     // Its own page has the button even when the first screen has not.
     await tab.sees("machine-held:m-000001 fires", tab.region("Timeline"));
-    await typed("aether alerts silence machine-held --for 1h");
+    await typed("aether alert silence add machine-held --for 1h");
     await tab.sees("silenced", tab.region("Timeline"));
     await tab.button("Approve…").waitFor();
-    await typed("aether alerts unsilence machine-held");
+    await typed("aether alert silence remove machine-held");
     await tab.link("Overview").click();
     await tab.region("What to do").getByRole("button", { name: "Approve…" }).click();
     await confirm("Approve");
@@ -294,7 +296,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
 
   it("Switch on brings the dead member back", async () => {
     // A node is not switched while it is being fenced, so the story does not leave the time of its fence to chance.
-    await typed(`aether fence ${served} --because story --yes`);
+    await typed(`aether fence start ${served} --reason story --yes`);
     await tab.goTo("#/");
     await tab.region("What to do").getByRole("button", { name: "Switch on…" }).first().click();
     await confirm("Switch on");
@@ -339,7 +341,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
 
   it("a revoked session ends, and leaves the token of a newer one where it is", async () => {
     await tab.page.evaluate('localStorage.setItem("aether-token", "newer")');
-    await typed("aether dashboard revoke --all");
+    await typed("aether dashboard session revoke --all");
     await tab.sees("Your session has ended");
     expect(await tab.page.evaluate('localStorage.getItem("aether-token")')).toBe("newer");
   });

@@ -36,7 +36,7 @@ export const dashboardCommands: readonly CommandSpec[] = [
   {
     path: ["dashboard", "session", "list"],
     summary: "Show who is signed in, and the links that are not used yet",
-    examples: [{ line: "aether dashboard sessions", about: "" }],
+    examples: [{ line: "aether dashboard session list", about: "" }],
     args: [],
     flags: [],
     outputs: allOutputs,
@@ -46,8 +46,8 @@ export const dashboardCommands: readonly CommandSpec[] = [
     path: ["dashboard", "session", "revoke"],
     summary: "Sign a browser out, or void a link",
     examples: [
-      { line: "aether dashboard revoke 3f9a1c07b2e4", about: "" },
-      { line: "aether dashboard revoke --all", about: "of all people" },
+      { line: "aether dashboard session revoke 3f9a1c07b2e4", about: "" },
+      { line: "aether dashboard session revoke --all", about: "of all people" },
     ],
     args: [{ name: "session", about: "its id", optional: true }],
     flags: [{ name: "all", kind: "switch", about: "every session and link" }],

@@ -59,7 +59,7 @@ async function endSession(call: Invocation, shell: Shell, id: string): Promise<v
     (error: unknown) => error instanceof Failure && error.reason === "not_found",
   );
   if (!(await Promise.race([isEnded, sleep(endMs, false)])))
-    shell.err(`note: the session goes on. Close its page, or have an operator run: aether dashboard revoke ${id}\n`);
+    shell.err(`note: the session goes on. Close its page, or have an operator run: aether dashboard session revoke ${id}\n`);
 }
 
 function explainQuorum(error: unknown): never {

@@ -1,4 +1,4 @@
-/** `aether dashboard revoke`. */
+/** `aether dashboard session revoke`. */
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { Connection } from "../context/connection.ts";
@@ -14,7 +14,7 @@ export const run: Run = async (call, shell) => {
   // A pasted link is neither sent nor printed.
   const id = /(?:^|#code=)([0-9a-f]{12})(?:\.|$)/.exec(given ?? "")?.[1];
   if (all ? given !== undefined : id === undefined)
-    throw usage("give the id of one session, or --all", "aether dashboard sessions shows the ids");
+    throw usage("give the id of one session, or --all", "aether dashboard session list shows the ids");
   const revoke = async ({ api }: Connection): Promise<readonly string[]> => {
     const ids = id === undefined ? (await readSessions(api)).sessions.map((session) => session.id) : [id];
     for (const one of ids) {

@@ -1,4 +1,4 @@
-/** `aether dashboard sessions`. */
+/** `aether dashboard session list`. */
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { SessionLine } from "@aether/core/dashboard/routes";
 import type { Api } from "../context/api.ts";

@@ -73,8 +73,8 @@ export const deployCommands: readonly CommandSpec[] = [
   {
     ...verb("status", "Show a deployment, with both releases side by side"),
     examples: [
-      { line: "aether deploy status", about: "those under way, or the newest" },
-      { line: "aether deploy status shop --watch", about: "until it has ended" },
+      { line: "aether app status", about: "those under way, or the newest" },
+      { line: "aether app status shop --watch", about: "until it has ended" },
     ],
     flags: [watch],
     load: () => import("./status.ts"),
@@ -91,7 +91,7 @@ export const deployCommands: readonly CommandSpec[] = [
   {
     path: ["app", "deployment", "list"],
     summary: "Show the newest deployment of each service",
-    examples: [{ line: "aether deploy list", about: "" }],
+    examples: [{ line: "aether app deployment list", about: "" }],
     args: [],
     flags: [{ name: "all", kind: "switch", about: "also the earlier ones" }],
     outputs: allOutputs,
@@ -99,7 +99,7 @@ export const deployCommands: readonly CommandSpec[] = [
   },
   {
     ...verb("history", "Show the last 20 releases of a service"),
-    examples: [{ line: "aether deploy history shop", about: "" }],
+    examples: [{ line: "aether app history shop", about: "" }],
     flags: [],
     outputs: allOutputs,
     load: () => import("./list.ts"),
@@ -107,7 +107,7 @@ export const deployCommands: readonly CommandSpec[] = [
   {
     ...verb("show", "Show a deployment's steps and verdicts, with their counts"),
     path: ["app", "deployment", "show"],
-    examples: [{ line: "aether deploy show web.3", about: "" }],
+    examples: [{ line: "aether app deployment show web.3", about: "" }],
     flags: [],
     load: () => import("./status.ts"),
   },
@@ -117,8 +117,8 @@ export const deployCommands: readonly CommandSpec[] = [
     about:
       "A deployment under way is rolled back. After a completed one, the earlier\nrelease starts at full size, and gets all traffic at once.",
     examples: [
-      { line: "aether rollback shop", about: "" },
-      { line: "aether rollback web --to 7", about: "a release from aether deploy history" },
+      { line: "aether app rollback shop", about: "" },
+      { line: "aether app rollback web --to 7", about: "a release from aether app history" },
     ],
     args: [{ ...target, about: "an application or a service" }],
     flags: [{ name: "to", kind: "integer", placeholder: "RELEASE", about: "the number of a completed release" }, ...following],
@@ -129,7 +129,7 @@ export const deployCommands: readonly CommandSpec[] = [
     path: ["app", "scale"],
     summary: "Set the number of a service's instances",
     about: "It is also the floor for scaling by itself. For nodes: aether cluster scale.",
-    examples: [{ line: "aether scale my-service --instances 5", about: "" }],
+    examples: [{ line: "aether app scale my-service --instances 5", about: "" }],
     args: [{ name: "service", about: "its name", completion: "app" }],
     flags: [
       { name: "instances", short: "n", kind: "integer", placeholder: "N", about: "how many", required: true },
@@ -161,7 +161,7 @@ export const deployCommands: readonly CommandSpec[] = [
     path: ["app", "remove"],
     summary: "Drain an application or a service, and stop it",
     about: "Its routes and history go; its volumes stay. Jobs go with the last service.",
-    examples: [{ line: "aether apps remove shop", about: "asks first" }],
+    examples: [{ line: "aether app remove shop", about: "asks first" }],
     args: [{ name: "name", about: "an application or a service", completion: "app" }],
     flags: [yes, ...following],
     outputs: tableAndJson,

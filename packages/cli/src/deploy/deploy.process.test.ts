@@ -56,28 +56,28 @@ it("the commands of the operator's guide work as printed there", { timeout: 400_
   await build("1.0.0");
   const url = (await typed("aether deploy target/blueprint.toml")).at(-1) ?? "";
   const served = async (side = ""): Promise<string> => (await fetch(url, { headers: { "x-aether-side": side } })).text();
-  const [, first] = /commit (\w+)/.exec(await says("aether backup trigger")) ?? [];
+  const [, first] = /commit (\w+)/.exec(await says("aether backup create")) ?? [];
   await build("1.1.0");
   await typed("aether deploy target/blueprint.toml --strategy canary");
   expect(await says(`aether backup restore ${first} --dry-run`)).toContain("! deployment my-service.2 is rolled back");
-  expect(await says("aether deploy status")).toMatch(/is observing 5%/);
+  expect(await says("aether app status")).toMatch(/is observing 5%/);
   expect([await served("stable"), await served("candidate")]).toEqual(["1.0.0", "1.1.0"]);
   expect(await says("aether logs my-service 2>&1")).toMatch(/my-service-r1.*my-service-r2/);
-  expect(await says("aether deploy rollback")).toMatch(/was rolled back/);
+  expect(await says("aether app cancel")).toMatch(/was rolled back/);
   expect(await served("candidate")).toBe("1.0.0");
   await typed("aether deploy target/blueprint.toml --strategy canary");
-  await typed("aether deploy promote");
-  await typed("aether deploy complete");
+  await typed("aether app promote");
+  await typed("aether app complete");
   expect(await served()).toBe("1.1.0");
-  const [, commit] = /commit (\w+)/.exec(await says("aether backup trigger")) ?? [];
+  const [, commit] = /commit (\w+)/.exec(await says("aether backup create")) ?? [];
   expect(await says("aether backup drill")).toMatch(/came back as they were/);
   await typed("aether logs my-service.0");
-  await typed("aether rollback");
+  await typed("aether app rollback");
   expect(await served()).toBe("1.0.0");
   expect(await says(`aether backup restore ${commit} --yes`)).toMatch(/release "1.0.0" → "1.1.0".*my-service is not back yet/s);
   await expect.poll(() => served(), { timeout: 60_000, interval: 100 }).toBe("1.1.0");
-  await typed("aether deploy status --watch");
-  expect(await says("aether scale my-service --instances 5")).toBe("my-service is scaled to 5: 5 ready");
+  await typed("aether app status --watch");
+  expect(await says("aether app scale my-service --instances 5")).toBe("my-service is scaled to 5: 5 ready");
   async function restartUnderLoad(): Promise<void> {
     const restart = { isOver: false };
     const restarted = typed("aether workload restart my-service").finally(() => (restart.isOver = true));
@@ -86,7 +86,7 @@ it("the commands of the operator's guide work as printed there", { timeout: 400_
   }
   await restartUnderLoad();
   expect(await says("aether events")).toContain("PlacementRestartOrdered");
-  await typed("aether scale my-service --instances 1");
+  await typed("aether app scale my-service --instances 1");
   await restartUnderLoad();
   expect(await says("aether workload show my-service")).toMatch(/^workload +my-service-r5$/m);
   expect(await typed("aether __complete workload my")).toEqual(["my-service", "my-service-r5"]);
@@ -134,7 +134,7 @@ it(
     await typed("aether deploy picky.toml");
     write('grace = "1s", failures = 1000, headers.Host = "other"');
     expect(await says("aether deploy picky.toml --detach")).toMatch(/picky\.2/);
-    const shown = () => says("aether deploy status picky.2");
+    const shown = () => says("aether app status picky.2");
     await expect.poll(shown, { timeout: 100_000, interval: 2_000 }).toContain("GET /up was answered with 400: bad host other");
   },
 );

@@ -52,7 +52,7 @@ export const run: Run = async (call, shell) => {
     const plan = isDry ? planned : await submit(blueprint, connection, call, shell, false);
     const result = { application: name, ...plan, warnings: [...ofFile, ...unknown, ...warn(shell, plan.warnings)] };
     for (const service of plan.missing)
-      shell.err(`note: ${service} is not in the blueprint, and runs on; to stop it: aether apps remove ${service}\n`);
+      shell.err(`note: ${service} is not in the blueprint, and runs on; to stop it: aether app remove ${service}\n`);
     const ids = plan.services.flatMap(({ deployment }) => deployment ?? []);
     if (isDry || ids.length === 0) {
       const words = (isDry ? blueprintText(preview) : "") + planLines(plan, isDry).join("\n");

@@ -63,7 +63,7 @@ async function followDeployments(following: Following, ids: readonly string[], g
   return await followUntil(
     following,
     `${ids.join(", ")} has ended`,
-    "it goes on; see: aether deploy status",
+    "it goes on; see: aether app status",
     Infinity,
     async (tell) => {
       const all = await read();
@@ -125,13 +125,13 @@ async function conclude(
     const lines = await Promise.all(
       bad.map(async (one) => [`${one.id} ${stateText(one)}`, ...(isLast(one) ? await lastLines(connection, one) : [])]),
     );
-    throw new Failure(exit.failed, lines.flat().join("\n"), `see: aether deploy show ${bad[0].id}`);
+    throw new Failure(exit.failed, lines.flat().join("\n"), `see: aether app deployment show ${bad[0].id}`);
   }
   if (call.output === "json") return;
   for (const one of all) {
     const service = one.state === "completed" ? await orNull(readService(connection.api, one.service)) : null;
     const isClosed = service !== null && service.routes.length > 0 && service.addresses.length === 0;
-    if (isClosed) shell.err("note: no entrance serves its routes; see: aether entrance --help\n");
+    if (isClosed) shell.err("note: no entrance serves its routes; see: aether ingress --help\n");
     shell.out(
       [`${one.id} ${stateText(one)}`, nextText(one) ?? [], service?.addresses ?? []]
         .flat()

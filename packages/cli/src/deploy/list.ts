@@ -9,7 +9,7 @@ import { renderTable, type Column } from "../shell/table.ts";
 import { readDeployments, readServices, servicesNamed, withApplications } from "./targets.ts";
 import { paintState, percent } from "./text.ts";
 
-/** `aether deploy list` and `aether deploy history [NAME]`. */
+/** `aether app deployment list` and `aether app history [NAME]`. */
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async ({ api }) => {
     const deployments = await chosen(api, call);

@@ -10,7 +10,7 @@ export interface Previewed extends Unpinned {
   readonly routes: readonly Route[];
 }
 
-/** `plan` knows the number of instances that `aether scale` or a scaling policy has set. */
+/** `plan` knows the number of instances that `aether app scale` or a scaling policy has set. */
 export function previewOf({ tenant, services, jobs = [] }: Blueprint, plan?: DeployPlan): readonly Previewed[] {
   const ofServices = services.map(({ name, workload, settings, content: { routes } }) => {
     const { spec, sources } = unpinned(workload);

@@ -9,7 +9,7 @@ import { readServices, servicesNamed, withApplications } from "./targets.ts";
 
 const patienceMs = 600_000;
 
-/** `aether apps remove NAME`. */
+/** `aether app remove NAME`. */
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
     const [{ api }, name] = [connection, call.arg("name")];
@@ -31,7 +31,7 @@ export const run: Run = (call, shell) =>
       : await followUntil(
           { connection, call, shell },
           `${name} is removed`,
-          "it goes on; see: aether apps",
+          "it goes on; see: aether app list",
           patienceMs,
           async () => {
             const left = (await readServices(api)).map((each) => each.name).filter((each) => services.includes(each));

@@ -6,7 +6,7 @@ import { exit, Failure, usage } from "../shell/failure.ts";
 import { followToConclusion } from "./follow.ts";
 import { ofOneApplication, post, readServices, servicesNamed, withApplications } from "./targets.ts";
 
-/** `aether rollback [NAME]`. */
+/** `aether app rollback [NAME]`. */
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
     const [{ api }, following, to] = [connection, { connection, call, shell }, call.integer("to")];
@@ -41,6 +41,6 @@ function releasedLast(services: readonly ServiceShown[]): readonly ServiceShown[
   const undone = newest.find(({ deployment }) => deployment?.state === "rolled-back" || deployment?.state === "cancelled");
   if (undone === undefined || undone.previous === null) return newest;
   const { name, release, previous, deployment } = undone;
-  const hint = `to go further back: aether rollback ${name} --to ${previous}`;
+  const hint = `to go further back: aether app rollback ${name} --to ${previous}`;
   throw new Failure(exit.rejected, `${deployment?.id} was taken back already, and ${name} runs release ${release}`, hint);
 }

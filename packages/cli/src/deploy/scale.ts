@@ -14,7 +14,7 @@ import { scaledText } from "./text.ts";
 
 const patienceMs = 600_000;
 
-/** `aether scale SERVICE --instances N`. */
+/** `aether app scale SERVICE --instances N`. */
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
     const [{ api }, total = 0] = [connection, call.integer("instances")];
@@ -24,7 +24,7 @@ export const run: Run = (call, shell) =>
     const what = `${name} has ${counted(total, "instance")}`;
     const service = call.switched("detach")
       ? await readService(api, name)
-      : await followUntil({ connection, call, shell }, what, "it goes on; see: aether apps", patienceMs, async () => {
+      : await followUntil({ connection, call, shell }, what, "it goes on; see: aether app list", patienceMs, async () => {
           const now = await readService(api, name);
           const waiting = now.trouble === null ? await surplusText(api, now) : printable(now.trouble);
           return waiting === null ? { ready: now } : { waiting: `${name}: ${waiting}` };

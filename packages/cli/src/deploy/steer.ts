@@ -6,7 +6,7 @@ import { deploymentsNamed, ofOneApplication, post, withApplications } from "./ta
 
 type Verb = "promote" | "rollback" | "complete" | "pause" | "resume";
 
-/** `aether deploy promote|rollback|complete|pause|resume [NAME]`. */
+/** `aether app promote|cancel|complete|pause|resume [NAME]`. */
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
     const { api } = connection;

@@ -50,7 +50,7 @@ export function servicesNamed(
   if (found !== undefined) return found;
   const meant = nearest(name, namesOf(all));
   const message = `there is no application or service ${printable(given.slice(0, 60))}`;
-  throw new Failure(exit.notFound, message, meant === undefined ? "see: aether apps" : `did you mean ${meant}?`, "not_found");
+  throw new Failure(exit.notFound, message, meant === undefined ? "see: aether app list" : `did you mean ${meant}?`, "not_found");
 }
 
 const namesOf = (all: readonly ServiceShown[]): readonly string[] => [

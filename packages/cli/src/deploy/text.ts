@@ -57,10 +57,10 @@ export function stateText({ state, split, step, steps, reason, waitsFor, from }:
 
 /** What a person can do now. */
 export function nextText({ state, waitsFor, id }: DeploymentSummary): string | undefined {
-  if (state === "holding") return `to end the hold: aether deploy complete ${id}`;
-  if (waitsFor === "paused") return `to go on: aether deploy resume ${id}`;
-  if (state === "waiting") return `to go on: aether deploy promote ${id}; to go back: aether deploy rollback ${id}`;
-  return state === "observing" ? `to watch it: aether deploy status ${id} --watch` : undefined;
+  if (state === "holding") return `to end the hold: aether app complete ${id}`;
+  if (waitsFor === "paused") return `to go on: aether app resume ${id}`;
+  if (state === "waiting") return `to go on: aether app promote ${id}; to go back: aether app cancel ${id}`;
+  return state === "observing" ? `to watch it: aether app status ${id} --watch` : undefined;
 }
 
 /** `live` is newer than what the log has. */
@@ -138,4 +138,4 @@ export function scaledText({ name, total, ready, sides }: ServiceShown): string 
 export const stuckText = ({ id, service, rollsBackAt }: DeploymentShown): string | undefined =>
   rollsBackAt === null
     ? undefined
-    : `unless its instances start, ${id} is rolled back at ${momentText(rollsBackAt).slice(11)} UTC; to do that now: aether rollback ${service}`;
+    : `unless its instances start, ${id} is rolled back at ${momentText(rollsBackAt).slice(11)} UTC; to do that now: aether app rollback ${service}`;

@@ -30,8 +30,8 @@ export const fenceCommands: readonly CommandSpec[] = [
       "node that speaks, and overrides every guard except a lock and the quorum.\n" +
       "The exit code is 1 when no level proves anything.",
     examples: [
-      { line: "aether fence box7 --because 'it hangs'", about: "and follow the steps" },
-      { line: "aether fence --held batch --because 'rack 7'", about: "many are silent at once" },
+      { line: "aether fence start box7 --reason 'it hangs'", about: "and follow the steps" },
+      { line: "aether fence start --held batch --reason 'rack 7'", about: "many are silent at once" },
     ],
     args: [{ ...nodeArgument, optional: true }],
     flags: [
@@ -84,7 +84,7 @@ export const fenceCommands: readonly CommandSpec[] = [
     summary: "State that a node is off, so that its singletons move",
     about:
       "Make sure first: if the box still runs, a singleton may run twice. The command\nwaits until the node has been silent for 30 s.",
-    examples: [{ line: "aether fence confirm box7 --because unplugged", about: "" }],
+    examples: [{ line: "aether fence confirm box7 --reason unplugged", about: "" }],
     flags: [{ ...because, about: "how you know, for the record" }, timeout("how long to wait until the node is lost (2m)")],
     load: () => import("./confirm.ts"),
   },
@@ -92,13 +92,13 @@ export const fenceCommands: readonly CommandSpec[] = [
     ...change("cancel"),
     summary: "Stop a fence; the node's singletons keep waiting",
     about: "An order that has gone out is not taken back.",
-    examples: [{ line: "aether fence cancel box7 --because 'it is rebooting'", about: "" }],
+    examples: [{ line: "aether fence cancel box7 --reason 'it is rebooting'", about: "" }],
     flags: [because],
   },
   {
     ...change("lock"),
     summary: "Forbid the cluster to fence or switch a node",
-    examples: [{ line: "aether fence lock box7 --because 'firmware update'", about: "" }],
+    examples: [{ line: "aether fence lock box7 --reason 'firmware update'", about: "" }],
     flags: [because],
   },
   {
@@ -131,7 +131,7 @@ export const fenceCommands: readonly CommandSpec[] = [
     examples: [
       { line: "aether node power box7 on", about: "after a fence" },
       { line: "aether node power box7 status", about: "ask its switches now" },
-      { line: "aether node power box7 boot --from pxe", about: "once, by its BMC" },
+      { line: "aether node power box7 boot --boot-source pxe", about: "once, by its BMC" },
     ],
     args: [nodeArgument, powerAction],
     flags: [bootFrom, yes, detach, timeout("how long to follow (5m)")],

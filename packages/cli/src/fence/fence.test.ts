@@ -137,7 +137,7 @@ describe("a fence", () => {
       "fences: a1, a2 and 1 more requested
       NEEDS A PERSON: fence of a1, a2, a3: held: too many nodes of the pool are silent
         waiting: db-a1.0, db-a2.0, db-a3.0
-        if the network is not at fault: aether fence --held default --because TEXT
+        if the network is not at fault: aether fence start --held default --reason TEXT
       "
     `);
     const ask = async () => {

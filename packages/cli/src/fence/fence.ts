@@ -17,7 +17,7 @@ import { waitFor, type Probed } from "../shell/wait.ts";
 import { becauseOf, fencesRoute, post, readFence, waitOutOutage, withFences, withNode } from "./api.ts";
 import { nextText, some } from "./text.ts";
 
-/** `aether fence NODE`, and `aether fence --held POOL`. */
+/** `aether fence start NODE`, and `aether fence start --held POOL`. */
 export const run: Run = (call, shell) => {
   const [body, pool] = [becauseOf(call), call.text("held")];
   if ((pool === undefined) === (call.args["node"] === undefined))
@@ -44,7 +44,7 @@ export function requireProof(fence: FenceShown): void {
     throw new Failure(
       exit.failed,
       `${node} is not proven off: only its lease has ended, and ${some(runsOn)} may still run there`,
-      `give it a switch that works and fence it again; or switch it off, then: aether fence confirm ${node} --because TEXT`,
+      `give it a switch that works and fence it again; or switch it off, then: aether fence confirm ${node} --reason TEXT`,
     );
 }
 

@@ -31,7 +31,7 @@ export function powerOperation(call: Invocation, shell: Shell): (api: Api, node:
     );
   const from = call.text("boot-source");
   if ((action === "boot") !== (from !== undefined))
-    throw usage("the action boot and --from go together", "for example: aether node power box7 boot --from pxe");
+    throw usage("the action boot and --from go together", "for example: aether node power box7 boot --boot-source pxe");
   if (action === "status") return (api, node) => showStatus(api, node, call, shell);
   const order: Order =
     action === "boot"
@@ -97,7 +97,7 @@ async function switchNode(api: Api, node: string, { action, boot }: Order, call:
     ? post(api, apiPaths.power.set(node), { body: { action } })
     : post(api, apiPaths.power.boot(node), { body: { boot } }));
   if (action !== "off" && (state === "requested" || state === "unproven"))
-    shell.err(`note: its open fence may switch it off again; to prevent that: aether fence cancel ${node} --because TEXT\n`);
+    shell.err(`note: its open fence may switch it off again; to prevent that: aether fence cancel ${node} --reason TEXT\n`);
   else if (action === "reset" && carried > 0) shell.err("note: it has work, and 10 minutes to boot before a fence\n");
   if (call.switched("detach"))
     return printResult(call, shell, { node, action, index }, `power ${action} of ${node} is requested`);

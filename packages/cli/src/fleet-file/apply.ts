@@ -28,7 +28,7 @@ const timeoutMs = 30_000;
 
 export const run: Run = async (call, shell) => {
   if (!/^[0-9a-f]{16}$/.test(call.text("revision") ?? "0".repeat(16)))
-    throw usage("--revision takes 16 hex digits", "aether apply -f FILE --dry-run prints them");
+    throw usage("--revision takes 16 hex digits", "aether apply FILE --dry-run prints them");
   const all = await readDocuments(call.texts("file"));
   const { clusters = [], documents = [] } = Object.groupBy(all, ({ tree }) => ("cluster" in tree ? "clusters" : "documents"));
   const [cluster, second] = clusters;

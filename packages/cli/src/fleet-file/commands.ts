@@ -1,4 +1,4 @@
-/** `aether apply`, `aether export`, and the lists of what they declare, as data. */
+/** `aether apply`, `aether fleet export`, and the lists of what they declare, as data. */
 import type { CommandSpec, Group } from "../shell/command.ts";
 import { allOutputs, detach, tableAndJson, timeout } from "../shell/flags.ts";
 
@@ -76,10 +76,10 @@ export const fleetFileCommands: readonly CommandSpec[] = [
     path: ["fleet", "export"],
     summary: "Print all declared objects as a fleet file",
     examples: [
-      { line: "aether export > fleet.toml", about: "applying it changes nothing" },
-      { line: "aether export --cluster > cluster.toml", about: "without its secrets" },
-      { line: "aether export --format nix", about: "an attribute set" },
-      { line: "aether export --schema", about: "JSON Schema, for editors" },
+      { line: "aether fleet export > fleet.toml", about: "applying it changes nothing" },
+      { line: "aether fleet export --cluster > cluster.toml", about: "without its secrets" },
+      { line: "aether fleet export --format nix", about: "an attribute set" },
+      { line: "aether fleet export --schema", about: "JSON Schema, for editors" },
     ],
     args: [],
     flags: [

@@ -1,4 +1,4 @@
-/** `aether export`. */
+/** `aether fleet export`. */
 import { stringify } from "smol-toml";
 import { apiPaths } from "@aether/core/api/client-paths";
 import { configurationInForce } from "@aether/core/cluster-rules/configure";
@@ -31,7 +31,8 @@ const exportCluster: Run = async (call, shell) => {
 const exportObjects: Run = async (call, shell) => {
   const asked = call.text("format")?.toLowerCase() ?? (call.output === "json" || call.switched("schema") ? "json" : "toml");
   const format = exportFormats.find((each) => each === asked);
-  if (format === undefined) throw usage(`--format takes ${exportFormats.join(", ")}`, "for example: aether export --format nix");
+  if (format === undefined)
+    throw usage(`--format takes ${exportFormats.join(", ")}`, "for example: aether fleet export --format nix");
   if (format !== "json" && (call.output === "json" || call.switched("schema")))
     throw usage("-o json and --schema print JSON", "leave --format out");
   if (call.switched("schema")) shell.out(`${JSON.stringify(fleetJsonSchema(), null, 2)}\n`);

@@ -1,4 +1,4 @@
-/** From the paths of `aether apply -f` to parsed files. */
+/** From the paths of `aether apply FILE` to parsed files. */
 import { readdir, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeToml } from "@aether/core/config/toml-text";
@@ -40,7 +40,7 @@ async function filesAt(path: string): Promise<readonly string[]> {
   if (/\.nix$/i.test(path))
     throw usage(
       `${printable(path)} is Nix, which Aether does not evaluate`,
-      "nix-instantiate --eval --strict --json FILE | aether apply -f -",
+      "nix-instantiate --eval --strict --json FILE | aether apply -",
     );
   if (/\.ya?ml$/i.test(path)) throw usage(`${printable(path)} is YAML`, "fleet files are TOML or JSON; see docs/fleet-files.md");
   if (path === "-" || (await stat(path).catch(() => null))?.isDirectory() !== true) return [path];

@@ -1,4 +1,4 @@
-/** `aether apply` and `aether export` on a real cluster of one member. */
+/** `aether apply` and `aether fleet export` on a real cluster of one member. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

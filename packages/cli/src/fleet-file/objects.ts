@@ -1,4 +1,4 @@
-/** `aether class|profile|disk-policy|network list|show`. */
+/** `aether fleet class|profile|disk-policy|network list|show`. */
 import { apiPaths } from "@aether/core/api/client-paths";
 import { shortDigest } from "@aether/core/artifact/names";
 import { GroupName } from "@aether/core/agent-token/profile";
@@ -74,7 +74,7 @@ export const list =
       call,
       shell,
       { [kind]: objects },
-      objects.length === 0 ? `no ${plural}; to declare some: aether apply -f FILE` : table,
+      objects.length === 0 ? `no ${plural}; to declare some: aether apply FILE` : table,
     );
     return exit.done;
   };

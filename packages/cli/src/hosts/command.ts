@@ -29,7 +29,7 @@ export const run: Run = async (call, shell) => {
   const host = await onHosts(async () => instances.hostNamed(call.arg("host")));
   const node = cluster.nodes.find((one) => one.host?.name === host.name);
   if (node === undefined) {
-    const hint = `give it one, and run this while that command waits: aether cluster scale --nodes ${cluster.nodes.length + 1} --host ${host.name}`;
+    const hint = `give it one, and run this while that command waits: aether cluster scale --members ${cluster.nodes.length + 1} --host ${host.name}`;
     throw new Failure(exit.rejected, `${host.name} is spare: it has no node yet`, hint);
   }
   const fetches = host.login === null && instances.options.settings.bundleUrl !== null;

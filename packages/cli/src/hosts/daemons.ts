@@ -17,11 +17,7 @@ type Say = (text: string) => void;
 /** Starts all that can be started, and then fails if a member could not. A host that is off is switched on by its power_command. */
 export async function startDaemons(hosts: HostInstances, journal: Journal, say: Say, warn = say): Promise<readonly string[]> {
   if (!journal.formed)
-    throw new Failure(
-      exit.rejected,
-      `${journal.name} has not been formed yet`,
-      "finish it: aether cluster bootstrap --config FILE",
-    );
+    throw new Failure(exit.rejected, `${journal.name} has not been formed yet`, "finish it: aether cluster bootstrap FILE");
   const instances = await onHosts(() => hosts.list(clusterLabels(journal.name)));
   const started = await sideBySide(journal.identity?.nodes ?? [], async ({ name, host }) => {
     const instance = instances.find((one) => one.name === name);

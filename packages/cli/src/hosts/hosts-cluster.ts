@@ -109,8 +109,7 @@ export class HostsCluster {
     if (chosen.length >= count) return chosen.slice(0, count);
     const former = records.find((record) => !isInUse(record));
     const clean = former === undefined ? "" : `\n      or erase a former node: aether host clean ${former.host}`;
-    const hint =
-      "name another machine with --host USER@ADDRESS, or add [[hosts]] to the cluster file: aether cluster apply --config FILE";
+    const hint = "name another machine with --host USER@ADDRESS, or add [[hosts]] to the cluster file: aether cluster apply FILE";
     throw new Failure(
       exit.rejected,
       `too few free hosts${role === "agent" ? " with a login" : ""}: ${count} needed, ${chosen.length} free`,
@@ -138,7 +137,7 @@ export class HostsCluster {
       .filter(({ change }) => change !== "scale" && typeof change !== "object")
       .map(({ key }) => key);
     if (configurationIndex === 0 || keys.length === 0) return;
-    const hint = "run here, with the file that was applied last: aether cluster apply --config FILE";
+    const hint = "run here, with the file that was applied last: aether cluster apply FILE";
     throw new Failure(exit.rejected, `this computer has an older configuration than the cluster: ${keys.join(", ")}`, hint);
   }
 

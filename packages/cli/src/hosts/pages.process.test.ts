@@ -50,12 +50,12 @@ describe.skipIf(obstacle !== null)(
     it("the README forms a cluster and moves a node", async () => {
       for (const line of readme.slice(0, -1)) await type(line);
       expect((await type("aether host list")).join("\n")).toMatch(/beta +- +free.*delta +n2 +active/s);
-      await type("aether settings set motto kept");
+      await type("aether setting set motto kept");
     });
 
     it("the members run an application, which cannot read their keys, and a moved one does so again", async () => {
       await expect
-        .poll(async () => (await type("aether entrance list")).join("\n"), { timeout: 90_000, interval: 1_000 })
+        .poll(async () => (await type("aether ingress list")).join("\n"), { timeout: 90_000, interval: 1_000 })
         .toMatch(/n2 +serving .*192\.0\.2\.14/);
       expect((await type("aether init && aether deploy")).at(-1)).toMatch(/^http:\/\/192\.0\.2\.\d+\/$/);
       const visit = `/opt/aether/bin/node -e 'fetch("http://192.0.2.14/").then((answer) => answer.text()).then(console.log)'`;
@@ -73,7 +73,7 @@ describe.skipIf(obstacle !== null)(
         const printed = await type(text, exitCode);
         expect(prints && bindings.firstMissing(prints, printed), printed.join("\n")).toBeNull();
       }
-      expect((await type("aether settings get motto --endpoint epsilon:7400")).join("\n")).toContain("kept");
+      expect((await type("aether setting show motto --endpoint epsilon:7400")).join("\n")).toContain("kept");
     });
 
     it("a node that is shut down keeps its disk", async () => {
@@ -83,7 +83,7 @@ describe.skipIf(obstacle !== null)(
     });
 
     it("the disk of the last machine is recovered as docs/bad-days/machine-lost.md says", async () => {
-      await type("aether settings set motto newest && aether cluster stop");
+      await type("aether setting set motto newest && aether cluster stop");
       await lab.on("alpha", ": >/home/admin/.bashrc");
       const [, lines = ""] = /```sh\n(.*?)\n```/s.exec(read("docs/bad-days/machine-lost.md")) ?? [];
       try {

@@ -112,7 +112,7 @@ async function decide(
     throw new Failure(
       exit.rejected,
       `${name} is leaving the cluster, or has no host yet`,
-      "aether cluster scale --nodes N adds nodes",
+      "aether cluster scale --members N adds nodes",
     );
   const old = cluster.hostOf(node);
   const text = call.text("host");

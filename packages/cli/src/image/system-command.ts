@@ -28,7 +28,7 @@ export const run: Run = (call, shell) => {
     await requireImageTokens(connection.api);
     const { system } = await provideSystem(connection, shell, steps(systemSteps, shell), { ...options, name, more });
     const profile = `[profiles.${name.replaceAll(/[^\w-]/g, "-")}]\nsystem = { driver = "image", artifact = "${system.artifact}" }`;
-    printResult(call, shell, system, `# for a fleet file; then: aether apply -f FILE\n${profile}`);
+    printResult(call, shell, system, `# for a fleet file; then: aether apply FILE\n${profile}`);
     return exit.done;
   });
 };

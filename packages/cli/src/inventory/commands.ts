@@ -7,10 +7,10 @@ export const inventoryCommand: CommandSpec = {
     "Groups: pool_NAME, class_NAME, label_KEY, label_KEY_VALUE, role_member and\n" +
     "role_agent. Ansible runs it from a script of two lines:\n" +
     "  #!/bin/sh\n" +
-    "  exec aether inventory --list",
+    "  exec aether node inventory --list",
   examples: [
-    { line: "aether inventory --list", about: "all groups and hosts" },
-    { line: "aether inventory --host box1", about: "the variables of one" },
+    { line: "aether node inventory --list", about: "all groups and hosts" },
+    { line: "aether node inventory --host box1", about: "the variables of one" },
   ],
   args: [],
   flags: [

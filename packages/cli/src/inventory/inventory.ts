@@ -6,10 +6,11 @@ import type { Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import { ansibleInventory } from "./ansible.ts";
 
-/** `aether inventory [--list | --host NODE]`. */
+/** `aether node inventory [--list | --host NODE]`. */
 export const run: Run = async (call, shell) => {
   const host = call.text("host");
-  if (host !== undefined && call.switched("list")) throw usage("give either --list or --host", "see: aether inventory --help");
+  if (host !== undefined && call.switched("list"))
+    throw usage("give either --list or --host", "see: aether node inventory --help");
   const inventory = await withFeature("inventories", call, shell, async ({ api }) => {
     const [{ nodes }, { pools }] = await Promise.all([
       readNodes(api, { role: "all", labels: [] }),

@@ -11,7 +11,7 @@ export function exampleFleet({ bond, vlan }: Wiring): string {
     ...(vlan === null ? [] : [`vlan = ${vlan}`]),
     `static = { subnet = "${subnet}", first = "${first}", last = "${last}" }`,
   ];
-  return `# Installs the machines of \`aether lab up\`. Apply it with: aether apply -f lab.toml
+  return `# Installs the machines of \`aether lab up\`. Apply it with: aether apply lab.toml
 
 [networks.lab]
 ${network.join("\n")}

@@ -82,7 +82,7 @@ describe.skipIf(labObstacle() !== null)("two machines in a lab", { timeout: 1_50
   });
 
   it("is fenced through its BMC", async () => {
-    await page.run(`aether fence ${drained} --because test --yes`);
+    await page.run(`aether fence start ${drained} --reason test --yes`);
     expect((await page.boxes()).filter(({ power }) => power === "off").map(({ node }) => node)).toEqual([drained]);
   });
 

@@ -152,7 +152,7 @@ function nextSteps({ machines }: Lab, fleetFile: string): string {
   return [
     `${counted(machines, "machine")} on. To install Debian and make each a node:`,
     "",
-    `  aether apply -f ${printable(file)}`,
+    `  aether apply ${printable(file)}`,
     "  aether lab wait",
   ].join("\n");
 }

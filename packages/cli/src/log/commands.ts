@@ -12,7 +12,7 @@ export const logCommands: readonly CommandSpec[] = [
       { line: "aether events --follow", about: "what comes from now on" },
       { line: "aether events --last 20 --follow", about: "the newest 20, then what comes" },
       { line: "aether events --since 10m --for node/n2", about: "ten minutes of one thing" },
-      { line: "aether events --from 1 --for node/n2 -o json", about: "one entry a line, about one thing" },
+      { line: "aether events --from-index 1 --for node/n2 -o json", about: "one entry a line, about one thing" },
     ],
     args: [],
     flags: [
@@ -48,7 +48,7 @@ export const logCommands: readonly CommandSpec[] = [
     about: "The entries are fetched and their digests computed here; a signed checkpoint is checked against the cluster's CA.",
     examples: [
       { line: "aether audit verify", about: "everything that is still held" },
-      { line: "aether audit verify --from 1 --to 500 --member n2", about: "a range, as one member holds it" },
+      { line: "aether audit verify --from-index 1 --to-index 500 --member n2", about: "a range, as one member holds it" },
     ],
     args: [],
     flags: [

@@ -96,7 +96,7 @@ describe("events of a member that keeps little", patient, () => {
     const { code, stdout, stderr } = await follower.ended;
     expect([code, hasNoGap(indexesOf(stdout))]).toEqual([exit.notFound, true]);
     expect(stderr).toContain(`entry ${(indexesOf(stdout).at(-1) ?? 0) + 1} is no longer held`);
-    expect(stderr).toMatch(/hint: go on after the gap: aether events --from \d+ --follow\n/);
+    expect(stderr).toMatch(/hint: go on after the gap: aether events --from-index \d+ --follow\n/);
   });
 
   it.each(["history node/n1", "history setting/small", "events --for node/n1 --from 1", "events --since 1h"])(

@@ -13,5 +13,5 @@ it("events that a lagging member cannot finish end with the index to go on from"
   };
   const all = { from: undefined, sinceMs: undefined, last: undefined, thing: undefined, follow: false };
   const shown = show({ lines } as Api, all, () => true, {} as Shell);
-  await expect(shown).rejects.toMatchObject({ code: exit.notReady, hint: "for the rest: aether events --from 4" });
+  await expect(shown).rejects.toMatchObject({ code: exit.notReady, hint: "for the rest: aether events --from-index 4" });
 });

@@ -113,4 +113,6 @@ function printer(call: Invocation, shell: Shell, thing: string | undefined): Rea
 const shapeOf = ({ index, at, actor, events, ...rest }: EntryAnswer): object => ({ index, at, actor, events, ...rest });
 
 const commandFrom = ({ thing, follow }: Query, from: number): string =>
-  [`aether events --from ${from}`, ...(thing === undefined ? [] : ["--for", thing]), ...(follow ? ["--follow"] : [])].join(" ");
+  [`aether events --from-index ${from}`, ...(thing === undefined ? [] : ["--for", thing]), ...(follow ? ["--follow"] : [])].join(
+    " ",
+  );

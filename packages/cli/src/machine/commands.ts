@@ -1,4 +1,4 @@
-/** `aether machine …` and `aether enrollment …`, as data. */
+/** `aether machine …` and `aether fleet enrollment …`, as data. */
 import { phases } from "@aether/core/machine/transitions";
 import { bootFrom, powerActions } from "../fence/commands.ts";
 import { nodeCommands } from "../node/commands.ts";
@@ -168,7 +168,7 @@ export const machineCommands: readonly CommandSpec[] = [
       "power",
       "Switch a machine, boot it from an image, or read its power",
       ["worker-1 status", ""],
-      ["m-000007 boot --from https://files.example.org/aether.img", "by virtual media"],
+      ["m-000007 boot --boot-source https://files.example.org/aether.img", "by virtual media"],
       ["worker-1 confirm-off --reason unplugged", "without a BMC"],
     ),
     about: "It is `aether node power`, also before the machine has a node. confirm-off is\n`aether fence confirm`.",
@@ -196,7 +196,7 @@ export const machineCommands: readonly CommandSpec[] = [
   {
     path: ["fleet", "enrollment", "list"],
     summary: "Show the fixed nodes and the rules, in the order in which they win",
-    examples: [{ line: "aether enrollment list", about: "" }],
+    examples: [{ line: "aether fleet enrollment list", about: "" }],
     args: [],
     flags: [],
     outputs: allOutputs,
@@ -205,7 +205,7 @@ export const machineCommands: readonly CommandSpec[] = [
   {
     path: ["fleet", "enrollment", "explain"],
     summary: "Show why each rule and each disk matches a machine or not",
-    examples: [{ line: "aether enrollment explain m-000007", about: "" }],
+    examples: [{ line: "aether fleet enrollment explain m-000007", about: "" }],
     args: [machine],
     flags: [],
     outputs: tableAndJson,

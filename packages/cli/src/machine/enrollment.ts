@@ -1,4 +1,4 @@
-/** `aether enrollment list` and `explain`. */
+/** `aether fleet enrollment list` and `explain`. */
 import { apiPaths } from "@aether/core/api/client-paths";
 import type { EnrollmentRule, FixedNode } from "@aether/core/declared/enrollment";
 import type { Explanation } from "@aether/core/machine/shapes";
@@ -46,12 +46,12 @@ export const list: Run = (call, shell) =>
     const rules = unsorted.toSorted((a, b) => b.spec.priority - a.spec.priority);
     const table = renderTable(columns, [...nodes, ...rules], call.output === "wide", shell.columns).trimEnd();
     if ([...nodes, ...rules].some(({ paused }) => paused))
-      shell.err("warning: a restore has paused automatic approvals; to consent again: aether apply -f FILE\n");
+      shell.err("warning: a restore has paused automatic approvals; to consent again: aether apply FILE\n");
     printResult(
       call,
       shell,
       { nodes, rules },
-      nodes.length + rules.length === 0 ? "no rules; to declare some: aether apply -f FILE" : table,
+      nodes.length + rules.length === 0 ? "no rules; to declare some: aether apply FILE" : table,
     );
   });
 
@@ -64,7 +64,7 @@ const verdicts = {
 
 export function explanationText({ machine, rules, chosen, disks, assignment, wipes, held }: Explanation): string {
   const lines = [
-    rules.length === 0 ? "there are no rules; to declare some: aether apply -f FILE" : [],
+    rules.length === 0 ? "there are no rules; to declare some: aether apply FILE" : [],
     rules.flatMap(({ source, name, priority, verdict, checks }) => [
       `${source === "rule" ? `rule ${name} (priority ${priority})` : `fixed node ${name}`} ${verdicts[verdict]}`,
       ...checks.map(

@@ -68,7 +68,7 @@ export const nodeCommands: readonly CommandSpec[] = [
       { line: "aether node top --watch", about: "the busiest first" },
       { line: "aether node top --sort disk --pool batch", about: "the fullest first" },
       { line: "aether node top n2", about: "every sensor of one node" },
-      { line: "aether node top n2 --history --last 7d", about: "its week, as sparklines" },
+      { line: "aether node top n2 --history --since 7d", about: "its week, as sparklines" },
     ],
     args: [{ ...nodeArgument, optional: true }],
     flags: [
@@ -169,7 +169,7 @@ export const nodeCommands: readonly CommandSpec[] = [
     examples: [
       { line: "aether node logs n2", about: "the newest hundred lines" },
       { line: "aether node logs --follow", about: "of all members, as they are written" },
-      { line: "aether node logs n2 --lines 2000", about: "all that a daemon keeps" },
+      { line: "aether node logs n2 --limit 2000", about: "all that a daemon keeps" },
     ],
     args: [{ ...nodeArgument, optional: true }],
     flags: [

@@ -83,8 +83,8 @@ const localHints: Partial<Record<CloudError["_tag"], string>> = {
 const cloudHints: Partial<Record<CloudError["_tag"], string>> = {
   Capacity: "name more [cloud] zones or other_instance_types, or wait",
   Quota: "the vendor has to raise the account's limit: give it the code and the request",
-  Auth: "aether cloud check --config FILE tells who you are and what you may do",
-  Invalid: "aether cloud check --config FILE looks at image, size and networks",
+  Auth: "aether cloud check FILE tells who you are and what you may do",
+  Invalid: "aether cloud check FILE looks at image, size and networks",
   Throttled: "others use this account too: run this again in a while",
   Transient: "run this again: what was made is found",
   Deadline: "run this again: what was made is found",

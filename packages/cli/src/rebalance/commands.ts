@@ -8,8 +8,8 @@ export const rebalanceCommand: CommandSpec = {
     "It shows the moves, asks, and makes them one at a time. The gain of a move is\n" +
     "how much more the new node bids. Only services without volumes move.",
   examples: [
-    { line: "aether rebalance --plan", about: "only propose the moves" },
-    { line: "aether rebalance --pool batch --yes", about: "" },
+    { line: "aether workload rebalance --dry-run", about: "only propose the moves" },
+    { line: "aether workload rebalance --pool batch --yes", about: "" },
   ],
   args: [],
   flags: [

@@ -22,7 +22,7 @@ const columns: readonly Column<Move>[] = [
   { title: "FOR", cell: ({ reason, interrupts }) => (interrupts ? `${reason}; stops first` : reason) },
 ];
 
-/** `aether rebalance`. */
+/** `aether workload rebalance`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const plan = await readPlan(api, call);
@@ -57,7 +57,8 @@ async function readPlan(api: Api, call: Invocation): Promise<RebalancePlan> {
   ] as const) {
     const value = call.integer(flag);
     if (value === undefined) continue;
-    if (value < 1 || value > most) throw usage(`--${flag} ${value} is not from 1 to ${most}`, "see: aether rebalance --help");
+    if (value < 1 || value > most)
+      throw usage(`--${flag} ${value} is not from 1 to ${most}`, "see: aether workload rebalance --help");
     query.set(key, String(value));
   }
   const plan = await api.call<RebalancePlan>("GET", `${apiPaths.rebalance.plan}?${query.toString()}`, { timeoutMs: 30_000 });

@@ -1,4 +1,4 @@
-/** `aether node reboot` and `aether reboot …`, as data. */
+/** `aether reboot start` and `aether reboot …`, as data. */
 import type { CommandSpec, Flag } from "../shell/command.ts";
 import { allOutputs, detach, reason, tableAndJson, yes } from "../shell/flags.ts";
 
@@ -15,8 +15,8 @@ export const rebootCommands: readonly CommandSpec[] = [
       "ready again before the next begins. The first failure stops it. The cluster does\n" +
       "the work: it goes on when this command ends.",
     examples: [
-      { line: "aether node reboot box1 box2", about: "one after the other" },
-      { line: "aether node reboot --pool batch --at-once 3 --yes", about: "a whole pool" },
+      { line: "aether reboot start box1 box2", about: "one after the other" },
+      { line: "aether reboot start --pool batch --at-once 3 --yes", about: "a whole pool" },
     ],
     args: [{ name: "nodes", about: "any number of nodes", optional: true, many: true, completion: "node" }],
     flags: [

@@ -32,7 +32,7 @@ export async function chosenReboot(api: Api, call: Invocation): Promise<string> 
   if (open.length > 1) throw usage(`${open.length} reboots are under way`, `name one: ${open.map(({ id }) => id).join(", ")}`);
   const chosen = open[0] ?? reboots.at(-1);
   if (chosen === undefined)
-    throw new Failure(exit.notFound, "there was no reboot within a week", "see: aether node reboot --help");
+    throw new Failure(exit.notFound, "there was no reboot within a week", "see: aether reboot start --help");
   return chosen.id;
 }
 

@@ -9,7 +9,7 @@ import { StandInBox } from "../testing/stand-in-box.ts";
 const toml = `[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n[security]\ncluster_secret = "\${secrets:reboots}"\n`;
 const patiently = { timeout: 60_000, interval: 100 };
 
-describe("aether node reboot", { timeout: 120_000 }, () => {
+describe("aether reboot start", { timeout: 120_000 }, () => {
   const operator = new Operator("reboots", toml);
   operator.env["AETHER_SECRET_REBOOTS"] = "5f0c1e7a9b3d48c2a6e0f4b8d2c6a1e3";
   let [a, b, c] = [] as unknown as [StandInBox, StandInBox, StandInBox];

@@ -66,7 +66,7 @@ export async function disksBeside({ folder }: FoundDisk, { cluster, others }: Fo
 function known(folder: ClusterFolder, journal: Journal, node: string, hint: string): Omit<FoundDisk, "context" | "source"> {
   if (journal.provider !== "local") {
     const where = journal.provider === "hosts" ? "on other machines" : `at ${journal.provider}`;
-    const way = "aether cluster bootstrap --config FILE --from-backup REPO makes a new cluster there, with the state of a backup";
+    const way = "aether cluster bootstrap FILE --from-backup REPO makes a new cluster there, with the state of a backup";
     const copy = `\n      or recover a copy of its data here: AETHER_HOME=~/rescue aether cluster recover --from-member ${node} --data-dir PATH`;
     throw new Failure(
       exit.rejected,

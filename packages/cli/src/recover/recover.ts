@@ -40,7 +40,7 @@ export const run: Run = async (call, shell) => {
     `cluster ${cluster.name} goes on as ${cluster.id}: ${node} is its one member, with everything up to entry ${upTo}\n` +
     `kept for as long as you want it: ${[retired, ...kept].join(", ")}\n` +
     (retiredVolumes === null ? "" : `the volumes of removed nodes are in ${retiredVolumes}\n`) +
-    `next: aether cluster status · aether cluster scale --nodes 3`;
+    `next: aether cluster status · aether cluster scale --members 3`;
   printResult(call, shell, { ...result, ...entries, retired, kept, retiredVolumes }, words);
   await noteInheritedAgents(shell, cluster.name);
   return exit.done;

@@ -17,7 +17,7 @@ export function looseEndsOf(
     ...goesOn,
     ...deployments.map(({ service }) => ({
       what: `${service} is not back yet`,
-      command: `aether deploy status --watch ${service}`,
+      command: `aether app status --watch ${service}`,
     })),
     ...missingVolumes.map((id) => ({ what: `the data of volume ${id}`, command: `aether volume restore ${id}` })),
     ...missingArtifacts.map(({ digest, file }) => ({

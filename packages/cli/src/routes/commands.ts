@@ -17,8 +17,8 @@ export const routeCommands: readonly CommandSpec[] = [
     path: ["ingress", "route", "list"],
     summary: "Show the routes, their URLs and how traffic is split",
     examples: [
-      { line: "aether routes list", about: "" },
-      { line: "aether routes list -o wide", about: "with rules and revisions" },
+      { line: "aether ingress route list", about: "" },
+      { line: "aether ingress route list -o wide", about: "with rules and revisions" },
     ],
     args: [],
     flags: [],
@@ -28,7 +28,7 @@ export const routeCommands: readonly CommandSpec[] = [
   {
     path: ["ingress", "list"],
     summary: "Show the entrances and their proxies",
-    examples: [{ line: "aether entrance list", about: "" }],
+    examples: [{ line: "aether ingress list", about: "" }],
     args: [],
     flags: [],
     outputs: allOutputs,
@@ -40,9 +40,9 @@ export const routeCommands: readonly CommandSpec[] = [
     about:
       "What is not given stays as it is. On a local cluster each node gets a loopback address of its own, and ports from 8080 and 8443 on.",
     examples: [
-      { line: "aether entrance open edge-1 edge-2", about: "on ports 80 and 443" },
-      { line: "aether entrance open edge-1 edge-2 --virtual-address 192.0.2.10", about: "one of them holds this address" },
-      { line: "aether entrance open edge-1 --trusted-proxy 10.0.0.0/24", about: "behind a load balancer that ends TLS" },
+      { line: "aether ingress open edge-1 edge-2", about: "on ports 80 and 443" },
+      { line: "aether ingress open edge-1 edge-2 --virtual-address 192.0.2.10", about: "one of them holds this address" },
+      { line: "aether ingress open edge-1 --trusted-proxy 10.0.0.0/24", about: "behind a load balancer that ends TLS" },
     ],
     args: [{ name: "node", about: "nodes with an agent", optional: true, many: true, completion: "node" }],
     flags: [
@@ -80,7 +80,7 @@ export const routeCommands: readonly CommandSpec[] = [
     path: ["ingress", "close"],
     summary: "Stop a node's proxy",
     about: "It takes nothing new, and gives open requests 5 s.",
-    examples: [{ line: "aether entrance close edge-2", about: "" }],
+    examples: [{ line: "aether ingress close edge-2", about: "" }],
     args: [{ name: "node", about: "an entrance", completion: "node" }],
     flags: [detach, timeout("how long to wait for its node (default 1m)")],
     outputs: tableAndJson,
@@ -89,7 +89,7 @@ export const routeCommands: readonly CommandSpec[] = [
   {
     path: ["ingress", "tls", "list"],
     summary: "Show the certificate of each host that is routed with TLS",
-    examples: [{ line: "aether tls list", about: "" }],
+    examples: [{ line: "aether ingress tls list", about: "" }],
     args: [],
     flags: [],
     outputs: allOutputs,
@@ -98,7 +98,9 @@ export const routeCommands: readonly CommandSpec[] = [
   {
     path: ["ingress", "tls", "acme"],
     summary: "Name the ACME server that issues certificates",
-    examples: [{ line: "aether tls acme https://acme-v02.api.letsencrypt.org/directory --agree-terms", about: "Let's Encrypt" }],
+    examples: [
+      { line: "aether ingress tls acme https://acme-v02.api.letsencrypt.org/directory --agree-terms", about: "Let's Encrypt" },
+    ],
     args: [{ name: "directory", about: "the URL of its directory" }],
     flags: [
       { name: "agree-terms", kind: "switch", about: "agree to the server's terms of service" },
@@ -112,8 +114,8 @@ export const routeCommands: readonly CommandSpec[] = [
     path: ["ingress", "tls", "renew"],
     summary: "Obtain a host's certificate again now",
     about: "For a certificate of your own, the entrances read its secret again.",
-    examples: [{ line: "aether tls renew shop.example.com", about: "" }],
-    args: [{ name: "host", about: "a host of `aether tls list`" }],
+    examples: [{ line: "aether ingress tls renew shop.example.com", about: "" }],
+    args: [{ name: "host", about: "a host of `aether ingress tls list`" }],
     flags: [timeout("how long to wait for it (default 4m)")],
     outputs: tableAndJson,
     load: () => import("./tls-renew.ts"),
@@ -121,7 +123,7 @@ export const routeCommands: readonly CommandSpec[] = [
   {
     path: ["ingress", "tls", "ca"],
     summary: "Print the certificate of the cluster's authority",
-    examples: [{ line: "aether tls ca > ca.pem", about: "for curl --cacert, or a browser" }],
+    examples: [{ line: "aether ingress tls ca > ca.pem", about: "for curl --cacert, or a browser" }],
     args: [],
     flags: [],
     outputs: tableAndJson,

@@ -7,7 +7,7 @@ import { printResult } from "../shell/result.ts";
 import { waitFor } from "../shell/wait.ts";
 import { readEntrances, withEntrances } from "./entrances.ts";
 
-/** `aether entrance close NODE`. */
+/** `aether ingress close NODE`. */
 export const run: Run = (call, shell) =>
   withEntrances(call, shell, async ({ api }) => {
     const [node, closed] = [call.arg("node"), !call.switched("detach")];

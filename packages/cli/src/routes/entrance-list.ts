@@ -3,7 +3,7 @@ import { exit } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import { entranceTable, noEntrance, readEntrances, warnOf, withEntrances } from "./entrances.ts";
 
-/** `aether entrance list`. */
+/** `aether ingress list`. */
 export const run: Run = (call, shell) =>
   withEntrances(call, shell, async ({ api }) => {
     const found = await readEntrances(api);

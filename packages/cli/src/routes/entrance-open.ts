@@ -13,7 +13,7 @@ import { waitFor } from "../shell/wait.ts";
 import { localDefaults, machineDefaults, withFlags } from "./entrance-settings.ts";
 import { entranceTable, readEntrances, warnOf, withEntrances } from "./entrances.ts";
 
-/** `aether entrance open NODE…`. */
+/** `aether ingress open NODE…`. */
 export const run: Run = (call, shell) => {
   const named = [...new Set(call.texts("node"))];
   if (named.length > 0 === call.switched("all")) throw usage("name nodes, or give --all", "see: aether node list");
@@ -25,7 +25,7 @@ export const run: Run = (call, shell) => {
       what: "the entrances serve",
       withinMs: call.duration("timeout") ?? 60_000,
       everyMs: 100,
-      hint: "see: aether entrance list",
+      hint: "see: aether ingress list",
     };
     const entrances = call.switched("detach") ? await own() : await waitFor(waiting, async () => progressOf(await own()));
     printResult(call, shell, { entrances }, nodes.length === 0 ? "no node has an agent" : entranceTable(entrances, call, shell));

@@ -85,6 +85,6 @@ function checkFlags(call: Invocation): void {
     throw usage("--virtual-address is no IPv4 address", "name a free one of the entrances' network, or none");
   for (const [flag, max] of Object.entries({ "http-port": 65_535, "https-port": 65_535, "router-id": 255 })) {
     const value = call.integer(flag) ?? 1;
-    if (value < 1 || value > max) throw usage(`--${flag} must be from 1 to ${max}`, "see: aether entrance open --help");
+    if (value < 1 || value > max) throw usage(`--${flag} must be from 1 to ${max}`, "see: aether ingress open --help");
   }
 }

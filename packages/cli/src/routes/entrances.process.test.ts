@@ -60,7 +60,7 @@ describe("entrances", () => {
   it("open with one command, each on an address of its own", async () => {
     await aether(`cluster bootstrap --config ${operator.file}`);
     await aether("cluster scale --agents 2");
-    expect(await aether("routes list")).toContain("aether entrance open NODE");
+    expect(await aether("routes list")).toContain("aether ingress open NODE");
     await aether("entrance open a1 --proxy builtin");
     entrances = (await operator.json<{ entrances: EntranceShown[] }>("entrance", "open", "--all")).entrances;
     expect(entrances).toMatchObject([

@@ -9,7 +9,7 @@ import { printable } from "../shell/printable.ts";
 import type { Shell } from "../shell/shell.ts";
 import { renderTable, type Column } from "../shell/table.ts";
 
-export const noEntrance = "no node is an entrance; to make one: aether entrance open NODE";
+export const noEntrance = "no node is an entrance; to make one: aether ingress open NODE";
 
 export const withEntrances = (
   call: Invocation,

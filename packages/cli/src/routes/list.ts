@@ -29,7 +29,7 @@ const columns: readonly Column<Row>[] = [
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
 ];
 
-/** `aether routes list`. */
+/** `aether ingress route list`. */
 export const run: Run = (call, shell) =>
   withEntrances(call, shell, async ({ api }) => {
     const [{ index, items }, { entrances }] = await Promise.all([allItems(api, routingsRoute, {}), readEntrances(api)]);
@@ -37,7 +37,7 @@ export const run: Run = (call, shell) =>
     const table = renderTable(columns, routings, call.output === "wide", shell.columns).trimEnd();
     printResult(call, shell, { index, routings }, routings.length === 0 ? "there are no routes" : table);
     if (!entrances.some(({ state }) => state === "serving"))
-      shell.err(`warning: ${entrances.length === 0 ? noEntrance : "no entrance serves; see: aether entrance list"}\n`);
+      shell.err(`warning: ${entrances.length === 0 ? noEntrance : "no entrance serves; see: aether ingress list"}\n`);
     warnOf(entrances, shell);
     return exit.done;
   });

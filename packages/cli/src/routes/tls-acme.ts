@@ -7,12 +7,12 @@ import { exit, usage } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import { withEntrances } from "./entrances.ts";
 
-/** `aether tls acme DIRECTORY`. */
+/** `aether ingress tls acme DIRECTORY`. */
 export const run: Run = async (call, shell) => {
   if (!call.switched("agree-terms"))
     throw usage("an account needs your agreement to the server's terms of service", "read them, then add --agree-terms");
   const [directory, email, file] = [call.arg("directory"), call.text("email") ?? null, call.text("ca")];
-  if (!directory.startsWith("https://")) throw usage("the directory must be an https URL", "see: aether tls acme --help");
+  if (!directory.startsWith("https://")) throw usage("the directory must be an https URL", "see: aether ingress tls acme --help");
   const ca = file === undefined ? null : await authoritiesIn(file);
   return withEntrances(call, shell, async ({ api }) => {
     await api.call("PUT", apiPaths.tls.setAcme, { body: { directory, email, ca }, idempotencyKey: randomUUID() });

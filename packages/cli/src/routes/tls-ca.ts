@@ -4,7 +4,7 @@ import type { Run } from "../shell/command.ts";
 import { exit } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 
-/** `aether tls ca`. */
+/** `aether ingress tls ca`. */
 export const run: Run = async (call, shell) => {
   const { ca } = await readCredentials(await contextOf(call, shell));
   printResult(call, shell, { ca }, ca.trimEnd());

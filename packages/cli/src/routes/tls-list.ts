@@ -20,7 +20,7 @@ const columns: readonly Column<HostCertificate>[] = [
   { title: "SECRET", cell: ({ secret }) => printable(secret), wide: true },
 ];
 
-/** `aether tls list`. */
+/** `aether ingress tls list`. */
 export const run: Run = (call, shell) =>
   withEntrances(call, shell, async ({ api }) => {
     const [found, { entrances }] = await Promise.all([readCertificates(api), readEntrances(api)]);

@@ -8,7 +8,7 @@ import { waitFor } from "../shell/wait.ts";
 import { withEntrances } from "./entrances.ts";
 import { dayOf, readCertificates } from "./tls-list.ts";
 
-/** `aether tls renew HOST`. */
+/** `aether ingress tls renew HOST`. */
 export const run: Run = (call, shell) =>
   withEntrances(call, shell, async ({ api }) => {
     const host = call.arg("host").toLowerCase();
@@ -16,9 +16,10 @@ export const run: Run = (call, shell) =>
     const waiting = { what: `${host} has a new certificate`, withinMs: call.duration("timeout") ?? 240_000, everyMs: 200 };
     const found = await waitFor(waiting, async () => {
       const one = (await readCertificates(api)).certificates.find((other) => other.host === host);
-      if (one === undefined) throw new Failure(exit.notFound, `no route of ${host} has TLS any more`, "see: aether routes list");
+      if (one === undefined)
+        throw new Failure(exit.notFound, `no route of ${host} has TLS any more`, "see: aether ingress route list");
       if (one.state === "failed")
-        throw new Failure(exit.failed, printable(one.message), "the cluster keeps trying; see: aether tls list");
+        throw new Failure(exit.failed, printable(one.message), "the cluster keeps trying; see: aether ingress tls list");
       return one.state === "issued" || one.state === "given" ? { ready: one } : { waiting: "its issuer has not finished" };
     });
     const words =

@@ -1,4 +1,4 @@
-/** `aether scaling`, as data. */
+/** `aether app autoscale`, as data. */
 import type { CommandSpec } from "../shell/command.ts";
 import { tableAndJson } from "../shell/flags.ts";
 
@@ -6,10 +6,10 @@ export const scalingCommands: readonly CommandSpec[] = [
   {
     path: ["app", "autoscale"],
     summary: "Show why a service has its number of instances, and its forecast",
-    about: "The table [scaling] of a blueprint turns it on.\nTo set the number: aether scale web --instances 5",
+    about: "The table [scaling] of a blueprint turns it on.\nTo set the number: aether app scale web --instances 5",
     examples: [
-      { line: "aether scaling web", about: "" },
-      { line: "aether scaling web --watch", about: "" },
+      { line: "aether app autoscale web", about: "" },
+      { line: "aether app autoscale web --watch", about: "" },
     ],
     args: [{ name: "service", about: "its name, or that of an application with one service", completion: "app" }],
     flags: [{ name: "watch", short: "w", kind: "switch", about: "keep showing changes" }],

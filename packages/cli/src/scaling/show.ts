@@ -8,7 +8,7 @@ import { momentText } from "../shell/moment.ts";
 import { clearScreen } from "../shell/screen.ts";
 import { headline, scalingText } from "./text.ts";
 
-/** `aether scaling SERVICE`. */
+/** `aether app autoscale SERVICE`. */
 export const run: Run = (call, shell) =>
   withFeature(
     "applications",

@@ -1,4 +1,4 @@
-/** `aether settings …` and `aether thresholds …`, as data. */
+/** `aether setting …` and `aether alert threshold …`, as data. */
 import { scopeFlags } from "../alerts/commands.ts";
 import type { CommandSpec } from "../shell/command.ts";
 import { allOutputs, tableAndJson } from "../shell/flags.ts";
@@ -11,8 +11,8 @@ export const settingCommands: readonly CommandSpec[] = [
     path: ["setting", "list"],
     summary: "Show the settings, sorted by key",
     examples: [
-      { line: "aether settings list", about: "all of them" },
-      { line: "aether settings list --prefix app/ --limit 20", about: "the first 20 below app/" },
+      { line: "aether setting list", about: "all of them" },
+      { line: "aether setting list --prefix app/ --limit 20", about: "the first 20 below app/" },
     ],
     args: [],
     flags: [
@@ -28,8 +28,8 @@ export const settingCommands: readonly CommandSpec[] = [
     path: ["setting", "show"],
     summary: "Show one setting",
     examples: [
-      { line: "aether settings get app/limit", about: "the value" },
-      { line: "aether settings get app/limit -o json", about: "key, value, version, index" },
+      { line: "aether setting show app/limit", about: "the value" },
+      { line: "aether setting show app/limit -o json", about: "key, value, version, index" },
     ],
     args: [{ name: "key", about: "the setting's key", completion: "setting" }],
     flags: [stale],
@@ -42,10 +42,10 @@ export const settingCommands: readonly CommandSpec[] = [
     about:
       "VALUE is JSON; what is not JSON is taken as text. A number that would not print back as typed, such as 1.10, is kept as text.",
     examples: [
-      { line: "aether settings set app/limit 20", about: "whatever it was before" },
-      { line: "aether settings set app/limit 20 --if-version 3", about: "only if nobody wrote in between" },
-      { line: "aether settings set app/config @config.json", about: "from a file" },
-      { line: "aether settings set app/zip 10115 --string", about: "text, not a number" },
+      { line: "aether setting set app/limit 20", about: "whatever it was before" },
+      { line: "aether setting set app/limit 20 --if-version 3", about: "only if nobody wrote in between" },
+      { line: "aether setting set app/config @config.json", about: "from a file" },
+      { line: "aether setting set app/zip 10115 --string", about: "text, not a number" },
     ],
     args: [
       { name: "key", about: "the setting's key", completion: "setting" },
@@ -61,7 +61,7 @@ export const settingCommands: readonly CommandSpec[] = [
   {
     path: ["setting", "remove"],
     summary: "Remove one setting",
-    examples: [{ line: "aether settings remove app/limit", about: "its history stays" }],
+    examples: [{ line: "aether setting remove app/limit", about: "its history stays" }],
     args: [{ name: "key", about: "the setting's key", completion: "setting" }],
     flags: [{ name: "if-version", kind: "integer", placeholder: "N", about: "refuse unless this is its version" }],
     outputs: tableAndJson,
@@ -71,8 +71,8 @@ export const settingCommands: readonly CommandSpec[] = [
     path: ["alert", "threshold", "list"],
     summary: "Show the thresholds",
     examples: [
-      { line: "aether thresholds list", about: "" },
-      { line: "aether thresholds list --node box7", about: "those in effect for one node" },
+      { line: "aether alert threshold list", about: "" },
+      { line: "aether alert threshold list --node box7", about: "those in effect for one node" },
     ],
     args: [],
     flags: [stale, ...scopeFlags.slice(0, 1)],
@@ -84,8 +84,8 @@ export const settingCommands: readonly CommandSpec[] = [
     summary: "Set one threshold, a share from 0 to 1",
     about: "A node goes by the narrowest that is set: its own, a label's, its class's, its\npool's, then that of all nodes.",
     examples: [
-      { line: "aether thresholds set cpu_warning 0.8", about: "warn at four fifths" },
-      { line: "aether thresholds set cpu_critical 0.99 --pool batch", about: "for a group" },
+      { line: "aether alert threshold set cpu_warning 0.8", about: "warn at four fifths" },
+      { line: "aether alert threshold set cpu_critical 0.99 --pool batch", about: "for a group" },
     ],
     args: [metric, { name: "value", about: "from 0 to 1, or from 0% to 100%" }],
     flags: [{ name: "if-version", kind: "integer", placeholder: "N", about: "refuse unless this is its version" }, ...scopeFlags],
@@ -95,7 +95,7 @@ export const settingCommands: readonly CommandSpec[] = [
   {
     path: ["alert", "threshold", "remove"],
     summary: "Remove the threshold of a group or node, or give that of all its default",
-    examples: [{ line: "aether thresholds unset cpu_critical --pool batch", about: "" }],
+    examples: [{ line: "aether alert threshold remove cpu_critical --pool batch", about: "" }],
     args: [metric],
     flags: [{ name: "if-version", kind: "integer", placeholder: "N", about: "refuse unless this is its version" }, ...scopeFlags],
     outputs: tableAndJson,

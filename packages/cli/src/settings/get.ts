@@ -6,7 +6,7 @@ import { consistencyOf } from "../shell/stale.ts";
 import { keyOf, settingPath } from "./setting.ts";
 import { showValue } from "./value-text.ts";
 
-/** `aether settings get KEY`: the bare value for people and pipes, everything with -o json. */
+/** `aether setting show KEY`: the bare value for people and pipes, everything with -o json. */
 export const run: Run = async (call, shell) => {
   const key = keyOf(call);
   const connection = await connect(call, shell);

@@ -7,7 +7,7 @@ import { settingsRoute } from "./setting.ts";
 import { settingsPrinter, type SettingsPrinter } from "./table.ts";
 import { shorten } from "./value-text.ts";
 
-/** `aether settings list`. */
+/** `aether setting list`. */
 export const run: Run = async (call, shell) => {
   const limit = call.integer("limit");
   if (limit === 0) throw usage("--limit 0 would show nothing", "leave it out to see all");

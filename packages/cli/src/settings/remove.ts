@@ -5,7 +5,7 @@ import { exit } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import { keyOf, settingPath, writeOptions } from "./setting.ts";
 
-/** `aether settings remove KEY`. */
+/** `aether setting remove KEY`. */
 export const run: Run = async (call, shell) => {
   const key = keyOf(call);
   const connection = await connect(call, shell);

@@ -9,7 +9,7 @@ import { homePath, readTextFile } from "../shell/text-file.ts";
 import { keyOf, setAndShow } from "./setting.ts";
 import { parseValue, shorten } from "./value-text.ts";
 
-/** `aether settings set KEY VALUE|@FILE|-`. */
+/** `aether setting set KEY VALUE|@FILE|-`. */
 export const run: Run = async (call, shell) => {
   const key = keyOf(call);
   const text = await textOf(call.arg("value"), shell);

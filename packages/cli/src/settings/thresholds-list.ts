@@ -1,4 +1,4 @@
-/** `aether thresholds list`: the six settings, then those of groups and single nodes. */
+/** `aether alert threshold list`: the six settings, then those of groups and single nodes. */
 import { apiPaths } from "@aether/core/api/client-paths";
 import { thresholdOf, thresholds } from "@aether/core/setting/thresholds";
 import type { ThresholdList } from "@aether/core/threshold/routes";

@@ -1,4 +1,4 @@
-/** `aether thresholds set|unset`. That warning stays below critical is the cluster's own rule. */
+/** `aether alert threshold set|unset`. That warning stays below critical is the cluster's own rule. */
 import { apiPaths } from "@aether/core/api/client-paths";
 import { thresholdOf, thresholds, type Threshold } from "@aether/core/setting/thresholds";
 import { scopeOf } from "../alerts/scope.ts";

@@ -3,7 +3,7 @@
 const meant = (line: string): string => `did you mean: ${line}`;
 const listing = meant("aether workload list");
 const showing = meant("aether workload show WORKLOAD");
-const removing = meant("aether workload remove WORKLOAD, or: aether apps remove NAME");
+const removing = meant("aether workload remove WORKLOAD, or: aether app remove NAME");
 const terminal = "for a terminal: aether shell WORKLOAD";
 const noValue = "no command shows a value; which secrets there are: aether secret list";
 
@@ -16,12 +16,12 @@ const hints: readonly (readonly [typed: string, hint: string])[] = [
   ["start", meant("aether workload start WORKLOAD, or: aether cluster start")],
   ["restart", meant("aether workload restart WORKLOAD")],
   ["up, compose, stack", meant("aether deploy")],
-  ["down, undeploy, compose down", meant("aether apps remove NAME")],
+  ["down, undeploy, compose down", meant("aether app remove NAME")],
   ["create, workload run, workload create, workload apply, job run", meant("aether run FILE, or: aether deploy FILE")],
   ["edit, patch, update, workload edit, workload update", "change its file, then: aether deploy FILE, or: aether run FILE"],
   ["plan, validate, diff, job plan", meant("aether deploy FILE --dry-run, or: aether run FILE --dry-run")],
-  ["rollout, deployment, deployments", meant("aether deploy status")],
-  ["rollout undo, revert, job revert", meant("aether rollback NAME")],
+  ["rollout, deployment, deployments", meant("aether app status")],
+  ["rollout undo, revert, job revert", meant("aether app rollback NAME")],
   ["ssh, console, attach, sh, bash, workload shell, exec -it, exec -ti", terminal],
   ["workload exec, alloc exec", meant("aether exec WORKLOAD -- COMMAND")],
   ["log, workload logs, alloc logs, job logs", meant("aether logs WORKLOAD")],
@@ -31,7 +31,7 @@ const hints: readonly (readonly [typed: string, hint: string])[] = [
   ["uncordon", meant("aether node undrain NODE")],
   ["members, server, cluster-info", meant("aether cluster status")],
   ["config, use-context", meant("aether context list")],
-  ["expose, port-forward, port", "a route in the blueprint leads to a service; see: aether routes list"],
+  ["expose, port-forward, port", "a route in the blueprint leads to a service; see: aether ingress route list"],
   ["images, push, pull, build", "programs are uploaded as artifacts; see: aether artifact list"],
   ["namespace, namespaces", meant("aether tenant list")],
   ["secret get, secret show, secret read, secret cat, secret describe, secret inspect", noValue],

@@ -70,7 +70,7 @@ const env = {
 };
 process.stdout.write(`# ${name} on this computer; type in another terminal:\n`);
 for (const [key, value] of Object.entries(env)) process.stdout.write(`export ${key}='${value}'\n`);
-process.stdout.write(`npx aether cluster bootstrap --config "$CLUSTER_FILE"\n`);
+process.stdout.write(`npx aether cluster bootstrap "$CLUSTER_FILE"\n`);
 process.stdout.write("# Ctrl-C ends it, and every machine with it\n");
 
 let isEnding = false;

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { Bindings, readPage } from "./page.ts";
 
 const page = `# A bad day
-<!-- run: aether cluster bootstrap --config cluster.toml -->
+<!-- run: aether cluster bootstrap cluster.toml -->
 Look:
 \`\`\`console
 $ aether backup list
@@ -22,7 +22,7 @@ not run
 describe("a page of commands", () => {
   it("is read with what sets its scene, what is printed and how commands end", () => {
     expect(readPage(page)).toEqual([
-      { line: 2, text: "aether cluster bootstrap --config cluster.toml", exitCode: 0, prints: null },
+      { line: 2, text: "aether cluster bootstrap cluster.toml", exitCode: 0, prints: null },
       { line: 5, text: "aether backup list", exitCode: 0, prints: ["COMMIT       INDEX   AGE", "4f1c2ab9d0      41   3.2 s"] },
       { line: 8, text: "aether backup restore 4f1c2ab9 \\\n    --yes", exitCode: 0, prints: ["restored 1 thing at index 52"] },
       { line: 11, text: "aether backup verify", exitCode: 1, prints: ["…"] },

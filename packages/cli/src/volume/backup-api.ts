@@ -70,7 +70,7 @@ export async function runJob(
   const id = await requestJob(api, volume, task);
   const isDetached = call.switched("detach");
   const job = isDetached ? await api.call<JobShown>("GET", paths.job(id)) : succeeded(await followJob(session, id));
-  printResult(call, shell, job, isDetached ? `job ${id} is requested; see: aether volume jobs ${volume}` : words(job));
+  printResult(call, shell, job, isDetached ? `job ${id} is requested; see: aether volume job list ${volume}` : words(job));
   return job;
 }
 
@@ -90,7 +90,7 @@ export function followJob({ api, call, shell }: Session, id: string, patienceMs 
   const waiting = {
     what: `job ${id} has ended`,
     withinMs: call.duration("timeout") ?? patienceMs,
-    hint: `it goes on without you, unless: aether volume cancel ${id}`,
+    hint: `it goes on without you, unless: aether volume job cancel ${id}`,
     say: (text: string) => progress.say(text),
   };
   let failures = 0;

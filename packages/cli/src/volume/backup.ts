@@ -2,7 +2,7 @@ import { bytesText } from "@aether/core/text/bytes-text";
 import { checkedVolume, runJob, withBackups } from "./backup-api.ts";
 import { consistencyText } from "./backup-text.ts";
 
-/** `aether volume backup ID`. */
+/** `aether volume backup create ID`. */
 export const run = withBackups(async (session) => {
   const id = checkedVolume(session.call.arg("volume"));
   const { outcome } = await runJob(session, id, { kind: "backup" }, ({ outcome: { backup } }) => {

@@ -14,7 +14,7 @@ const columns: readonly Column<Backup & { readonly kind: string }>[] = [
   { title: "HOLDS", cell: ({ consistency }) => consistencyText[consistency] },
 ];
 
-/** `aether volume backups ID`. */
+/** `aether volume backup list ID`. */
 export const run = withBackups(async (session) => {
   const { api, call, shell } = session;
   const id = checkedVolume(call.arg("volume"));

@@ -4,7 +4,7 @@ import { exit, Failure } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import { followJob, withBackups } from "./backup-api.ts";
 
-/** `aether volume cancel JOB`. */
+/** `aether volume job cancel JOB`. */
 export const run = withBackups(async (session) => {
   const { api, call, shell } = session;
   const id = call.arg("job");
@@ -12,6 +12,6 @@ export const run = withBackups(async (session) => {
   if (call.switched("detach")) return printResult(call, shell, { id }, `job ${id} is being cancelled`);
   const job = await followJob(session, id);
   if (job.state !== "cancelled")
-    throw new Failure(exit.rejected, `job ${id} had ${job.state} by then`, `see: aether volume jobs ${job.volume}`);
+    throw new Failure(exit.rejected, `job ${id} had ${job.state} by then`, `see: aether volume job list ${job.volume}`);
   printResult(call, shell, job, `job ${id} is cancelled`);
 });

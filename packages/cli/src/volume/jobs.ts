@@ -24,7 +24,7 @@ const columns: readonly Column<JobShown>[] = [
   { title: "DETAIL", cell: activityText },
 ];
 
-/** `aether volume jobs [VOLUME]`. */
+/** `aether volume job list [VOLUME]`. */
 export const run = withBackups(async ({ api, call, shell }) => {
   const name = call.args["volume"];
   const { index, items } = await allItems(api, jobsRoute, { prefix: name && `${name}.` });

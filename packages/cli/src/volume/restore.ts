@@ -32,7 +32,7 @@ const consequenceText = (volume: VolumeShown | undefined): string =>
 async function chooseSnapshot({ api }: Session, id: string, name: string): Promise<Choice> {
   const found = (await readCatalog(api, id)).snapshots.find((each) => each.name === checkedSnapshot(name));
   if (found === undefined)
-    throw new Failure(exit.notFound, `${id} has no snapshot ${JSON.stringify(name)}`, `see: aether volume backups ${id}`);
+    throw new Failure(exit.notFound, `${id} has no snapshot ${JSON.stringify(name)}`, `see: aether volume backup list ${id}`);
   return { task: { kind: "rollback", name }, what: `snapshot ${name} of ${momentText(found.at)}` };
 }
 
@@ -48,7 +48,7 @@ async function chooseBackup(session: Session, id: string): Promise<Choice> {
   const until = at === undefined ? Infinity : parseMoment(at, Date.now());
   if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
   if (named !== undefined && !/^[0-9a-f]{8,64}$/.test(named))
-    throw usage(`${JSON.stringify(named.slice(0, 70))} is no id of a backup`, `see: aether volume backups ${id}`);
+    throw usage(`${JSON.stringify(named.slice(0, 70))} is no id of a backup`, `see: aether volume backup list ${id}`);
   const pick = (backups: readonly Backup[] = []) => backups.findLast((each) => named?.startsWith(each.id) ?? each.at <= until);
   const choice = (backup: string, text: string): Choice => ({
     task: { kind: "restore", from, backup, ...(node !== undefined && { node }) },

@@ -53,7 +53,7 @@ describe("volumes of a fenced node", { timeout: 300_000 }, () => {
     await expect.poll(copies, patiently).toEqual(["a2", "a2"]);
     writeFileSync(join(folderOf("manual", "a1"), "late"), "precious");
     expect(await aether("volume list")).toMatch(/manual.0.data +a1 +folder +1(\.0)? MiB +in use +a2 +\d+[sm]/);
-    expect(await aether("volume promote manual.0.data --yes", exit.rejected)).toContain("first: aether fence a1");
+    expect(await aether("volume promote manual.0.data --yes", exit.rejected)).toContain("first: aether fence start a1");
   });
 
   it("follow their instances, which keep their names and get higher epochs", async () => {

@@ -6,7 +6,7 @@ import { printResult } from "../shell/result.ts";
 import { readAuction, renderAuction } from "./auction.ts";
 import { withWorkloads } from "./with-workloads.ts";
 
-/** `aether auction show ID|WORKLOAD|INSTANCE`. */
+/** `aether workload auction show ID|WORKLOAD|INSTANCE`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const asked = call.arg("auction");

@@ -1,4 +1,4 @@
-/** `aether run`, `aether workload …` and `aether auction …`, as data. */
+/** `aether run`, `aether workload …` and `aether workload auction …`, as data. */
 import type { CommandSpec } from "../shell/command.ts";
 import { allOutputs, detach, tableAndJson, timeout } from "../shell/flags.ts";
 import { stale } from "../shell/stale.ts";
@@ -45,9 +45,9 @@ export const workloadCommands: readonly CommandSpec[] = [
     summary: "Show the CPU, memory, disk and restarts of each instance",
     about: "CPU is in cores. For the nodes' own load: aether node top.",
     examples: [
-      { line: "aether top --watch", about: "the busiest first" },
-      { line: "aether top web", about: "one workload, service or application" },
-      { line: "aether top --node n3 --sort memory", about: "what fills a node" },
+      { line: "aether workload top --watch", about: "the busiest first" },
+      { line: "aether workload top web", about: "one workload, service or application" },
+      { line: "aether workload top --node n3 --sort memory", about: "what fills a node" },
     ],
     args: [{ ...workload, about: "only this workload, service or application", optional: true }],
     flags: [
@@ -108,8 +108,8 @@ export const workloadCommands: readonly CommandSpec[] = [
     path: ["workload", "auction", "show"],
     summary: "Draw the bids of an auction, and say why the winner won",
     examples: [
-      { line: "aether auction show web", about: "the workload's newest auction" },
-      { line: "aether auction show 812-3", about: "one from its history" },
+      { line: "aether workload auction show web", about: "the workload's newest auction" },
+      { line: "aether workload auction show 812-3", about: "one from its history" },
     ],
     args: [{ name: "auction", about: "its ID, a workload, or an instance such as web.0", completion: "workload" }],
     flags: [],

@@ -1,4 +1,4 @@
-/** `aether top [WORKLOAD]`: what each instance uses. */
+/** `aether workload top [WORKLOAD]`: what each instance uses. */
 import type { InstanceUsageShown } from "@aether/core/scheduler/usage";
 import { poll } from "../context/poll.ts";
 import { withFeature } from "../context/with-feature.ts";

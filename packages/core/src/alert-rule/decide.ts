@@ -7,10 +7,10 @@ import { alertRuleTable, builtInOf, ruleFrom, usesThresholds, type Conditions, t
 
 const ownRulesMax = 64;
 const common = new Set(["enabled", "kind", "forMs", "clearMs", "subjects"]);
-const help = "see: aether alerts rule set --help";
+const help = "see: aether alert rule set --help";
 
 export const noSuchRule = (name: string): Rejection =>
-  reject("not_found", `there is no alert rule ${name}`, "see: aether alerts rule list");
+  reject("not_found", `there is no alert rule ${name}`, "see: aether alert rule list");
 
 export const alertRuleRules = (conditions: Conditions) => [
   SetAlertRule.decidedBy((world, { id, settings }) => {
@@ -21,7 +21,7 @@ export const alertRuleRules = (conditions: Conditions) => [
       return reject(
         "too_large",
         `a cluster has at most ${ownRulesMax} rules of its own`,
-        "remove one first; see: aether alerts rule list",
+        "remove one first; see: aether alert rule list",
       );
     return refusalOf(conditions, id, settings) ?? { events: [AlertRuleSet.of(id, { settings })] };
   }),
@@ -31,7 +31,7 @@ export const alertRuleRules = (conditions: Conditions) => [
     return reject(
       "conflict",
       `rule ${id} is built in, and has its defaults`,
-      `to switch it off: aether alerts rule set ${id} --off`,
+      `to switch it off: aether alert rule set ${id} --off`,
     );
   }),
 ];
@@ -49,7 +49,7 @@ function refusalOf(conditions: Conditions, name: string, settings: RuleSettings)
     return reject(
       "conflict",
       `the levels of rule ${name} are thresholds`,
-      `for example: aether thresholds set ${name}_warning 0.8`,
+      `for example: aether alert threshold set ${name}_warning 0.8`,
     );
   const fault = faultOf(conditions, ruleFrom(conditions, name, settings), settings);
   return fault === null ? null : reject("invalid", `rule ${name}: ${fault}`, help);

@@ -10,7 +10,7 @@ import { alerts, firingAlerts, firingRow, isCovered, resolvedKeptMs, silencePatt
 
 const silencesMax = 200;
 
-export const noSuchAlert = (id: string): Rejection => reject("not_found", `there is no alert ${id}`, "see: aether alerts");
+export const noSuchAlert = (id: string): Rejection => reject("not_found", `there is no alert ${id}`, "see: aether alert list");
 
 export const alertRules = [
   JudgeAlerts.decidedBy((world, { id: rule, noun, firing, resolved }) => {
@@ -32,7 +32,7 @@ export const alertRules = [
   })),
   AcknowledgeAlerts.decidedBy((world, { id: pattern, note }) => {
     const found = matching(world, pattern);
-    if (found.length === 0) return reject("not_found", `no alert that fires matches ${pattern}`, "see: aether alerts");
+    if (found.length === 0) return reject("not_found", `no alert that fires matches ${pattern}`, "see: aether alert list");
     return {
       events: found.flatMap(({ id, row }) => (row.acknowledged === null ? events.AlertAcknowledged.of(id, { note }) : [])),
       answer: { alerts: found.map(({ id }) => id) },
@@ -62,7 +62,11 @@ function makeFiring(world: World, id: string, wanted: Firing, noun: string, patt
 export const silenceRules = [
   SilenceAlerts.decidedBy((world, { id: pattern, forMs, because }, { at }) => {
     if (world.get(silences, pattern) === undefined && world.count(silences) >= silencesMax)
-      return reject("too_large", `a cluster has at most ${silencesMax} silences`, "use * for many; see: aether alerts silences");
+      return reject(
+        "too_large",
+        `a cluster has at most ${silencesMax} silences`,
+        "use * for many; see: aether alert silence list",
+      );
     const [found, until] = [matching(world, pattern), at + forMs];
     return {
       events: [
@@ -76,7 +80,7 @@ export const silenceRules = [
     const row = world.get(silences, pattern)?.row;
     // An operator may have extended it since the leader looked.
     if (actor.role === "member" && at < (row?.until ?? Infinity)) return { events: [] };
-    if (row === undefined) return reject("not_found", `there is no silence ${pattern}`, "see: aether alerts silences");
+    if (row === undefined) return reject("not_found", `there is no silence ${pattern}`, "see: aether alert silence list");
     const others = silencePatterns(world).filter((other) => other !== pattern);
     const freed = matching(world, pattern).filter(({ id }) => !isCovered(others, id));
     return { events: [events.SilenceEnded.of(pattern, {}), ...freed.map(({ id }) => events.AlertUnsilenced.of(id, {}))] };

@@ -210,7 +210,7 @@ function applicationRefusal(
         : [clusterServicesMax, world.count(services) + added > clusterServicesMax ? "a cluster" : ""];
   return added === 0 || whose === ""
     ? null
-    : reject("too_large", `${whose} has at most ${most} services`, "remove one first: aether apps remove NAME");
+    : reject("too_large", `${whose} has at most ${most} services`, "remove one first: aether app remove NAME");
 }
 
 function serviceRefusal(
@@ -227,7 +227,7 @@ function serviceRefusal(
     return reject("conflict", message, "give the service another name");
   }
   if (row?.removing === true)
-    return reject("conflict", `${name} is being removed`, "try again when aether apps no longer shows it");
+    return reject("conflict", `${name} is being removed`, "try again when aether app list no longer shows it");
   const namesake = world.get(workloads, name)?.row.spec;
   if ((namesake !== undefined && namesake.service !== name) || (row === undefined && world.get(routings, name) !== undefined))
     return reject(

@@ -14,7 +14,7 @@ export const tlsWarnings = (world: World, { routes, spec }: Content): readonly s
     if (tls === "acme" && world.count(acmeServers) === 0)
       return (
         `${host} gets no certificate, since no ACME server is named; ` +
-        `an operator of the cluster names one: aether tls acme URL --email ADDRESS --agree-terms`
+        `an operator of the cluster names one: aether ingress tls acme URL --email ADDRESS --agree-terms`
       );
     const path = typeof tls === "object" ? pathOf(inTenant(tls.secret, spec.tenant)) : undefined;
     return path === undefined || sealedAt(world, path) !== undefined
@@ -31,7 +31,7 @@ export function handoverHint(world: World, application: string, name: string, ro
     .find(({ id }) => id !== name && world.get(routings, id)?.row.routing.routes.some((route) => wanted.has(routeText(route))));
   return (
     holder &&
-    `to rename ${holder.id}: deploy ${name} with its port but without the route, then aether apps remove ${holder.id}, ` +
+    `to rename ${holder.id}: deploy ${name} with its port but without the route, then aether app remove ${holder.id}, ` +
       `then deploy it with the route. To move only the route, first deploy ${holder.id} without it`
   );
 }

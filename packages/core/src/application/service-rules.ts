@@ -20,7 +20,7 @@ import { services, visibleService, type Service } from "./state.ts";
 
 export function noService(world: World, caller: Identity, name: string): Rejection {
   const isPlain = visibleWorkload(world, caller, name) !== undefined;
-  const hint = isPlain ? "that is a workload: change replicas in its file, then: aether run FILE" : "see: aether apps";
+  const hint = isPlain ? "that is a workload: change replicas in its file, then: aether run FILE" : "see: aether app list";
   return reject("not_found", `there is no service ${name}`, hint);
 }
 
@@ -35,7 +35,7 @@ export const serviceRules = [
           "lower it there first, then: aether deploy FILE",
         );
       if (total < floor)
-        return reject("conflict", `${id} has a floor of ${floor} instances`, `aether scale ${id} --instances N sets it`);
+        return reject("conflict", `${id} has a floor of ${floor} instances`, `aether app scale ${id} --instances N sets it`);
       // Scaling may have decided just before an operator stopped the service.
       const isLate = row.total === 0 && actor.role === "member" && floor === 0;
       // A person's number holds for both sides, and for good. The load only adds to the stable side.
@@ -50,14 +50,14 @@ export const serviceRules = [
     withService(({ id, row }, { to }, world, context) => {
       const open = deploymentsOf(world, id, "open").find((each) => each.row.state !== "draining");
       if (open !== undefined)
-        return reject("conflict", `${open.id} is ${open.row.state}`, `to take that back: aether deploy rollback ${open.id}`);
+        return reject("conflict", `${open.id} is ${open.row.state}`, `to take that back: aether app cancel ${open.id}`);
       const earlier = earlierRelease(world, { id, row }, to);
       if (earlier === null) {
         const message = to === undefined ? `${id} has no earlier release` : `${id} has no completed release ${to}`;
-        return reject("not_found", message, `see: aether deploy history ${id}`);
+        return reject("not_found", message, `see: aether app history ${id}`);
       }
       if (row.stable !== null && to !== undefined && runsTheSame(earlier, row.stable))
-        return reject("conflict", `${id} runs release ${to} already`, `see: aether deploy history ${id}`);
+        return reject("conflict", `${id} runs release ${to} already`, `see: aether app history ${id}`);
       const release = numbered(world, id, earlier);
       const deployment = deploymentId(id, release.number);
       const request = { cause: "rollback", release, rollout: fastRollout(row.settings.rollout), together: [] } as const;

@@ -14,7 +14,7 @@ import { visibleService } from "./state.ts";
 const nothing: Decision = { events: [] };
 
 export const noDeployment = (id: string): Rejection =>
-  reject("not_found", `there is no deployment ${id}`, "see: aether deploy list");
+  reject("not_found", `there is no deployment ${id}`, "see: aether app deployment list");
 
 export const visibleDeployment = (world: World, caller: Identity, id: string): Deployment | undefined =>
   visibleService(world, caller, serviceOf(id)) && world.get(deployments, id);
@@ -46,7 +46,7 @@ export const steeringRules = [
       const { id, row } = deployment;
       if (row.waiting === null) return allows(row.state, "pause-requested") ? nothing : illegal(deployment, "resumed");
       if (row.waiting.for === "gate")
-        return reject("illegal_transition", `${id} waits at a gate`, `to open it: aether deploy promote ${id}`);
+        return reject("illegal_transition", `${id} waits at a gate`, `to open it: aether app promote ${id}`);
       return { events: [advance(deployment, "resume-requested", row.waiting.in, { reason: noted("resumed", reason) })] };
     }),
   ),
@@ -64,7 +64,7 @@ export const steeringRules = [
       if (phaseOf(row) === "holding")
         return { events: release(serviceOf(id), deployment, "completed-by-request", noted("completed by request", reason)) };
       if (!allows(row.state, "promoted")) return illegal(deployment, "completed");
-      const hint = `first give it all requests: aether deploy promote ${id} --full`;
+      const hint = `first give it all requests: aether app promote ${id} --full`;
       return reject("illegal_transition", `${id} has only ${percentText(row.confirmed ?? 0)} of the traffic`, hint);
     }),
   ),
@@ -84,10 +84,10 @@ function pauseRefusal({ id, row: { waiting, rollout } }: Deployment): Rejection 
     return reject(
       "illegal_transition",
       `${id} waits for an entrance, and goes on when that confirms`,
-      "pause it then; see: aether routes list",
+      "pause it then; see: aether ingress route list",
     );
   if (waiting?.for !== "gate" || rollout.gateMs === null) return undefined;
-  const hint = `to go on: aether deploy promote ${id}; to go back: aether deploy rollback ${id}`;
+  const hint = `to go on: aether app promote ${id}; to go back: aether app cancel ${id}`;
   return reject(
     "illegal_transition",
     `${id} waits at a gate, and a pause cannot stop its gate_timeout of ${rollout.gateMs / 1_000} s`,
@@ -98,13 +98,13 @@ function pauseRefusal({ id, row: { waiting, rollout } }: Deployment): Rejection 
 const noted = (what: string, reason = ""): string => (reason === "" ? what : `${what}: ${reason}`);
 
 function illegal({ id, row }: Deployment, done: string): Rejection {
-  const back = `to go back to the release before: aether rollback ${serviceOf(id)}`;
+  const back = `to go back to the release before: aether app rollback ${serviceOf(id)}`;
   const hints: Partial<Record<State, string>> = {
-    holding: `to end the hold: aether deploy complete ${id}`,
+    holding: `to end the hold: aether app complete ${id}`,
     draining: back,
     completed: back,
   };
-  const usual = isFinal(row.state) ? "to try again: aether deploy FILE" : `follow it: aether deploy status ${id} --watch`;
+  const usual = isFinal(row.state) ? "to try again: aether deploy FILE" : `follow it: aether app status ${id} --watch`;
   return reject("illegal_transition", `${id} is ${row.state}, and cannot be ${done}`, hints[phaseOf(row)] ?? usual);
 }
 

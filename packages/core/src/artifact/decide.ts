@@ -46,7 +46,7 @@ export const artifactRules = [
       return reject(
         "conflict",
         `artifact ${tag ?? shortDigest(id)} is the system of ${pinning}`,
-        "change that first: aether apply -f FILE",
+        "change that first: aether apply FILE",
       );
     const system = tenantOf(actor) === undefined && left.length === 0 ? installedBy(world, id) : undefined;
     if (system !== undefined)

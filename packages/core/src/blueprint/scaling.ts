@@ -14,7 +14,7 @@ const number = (schema: Schema.Codec<number>, rule: string) => is.value(schema, 
 
 export const scalingKeys = {
   max_instances: key(is.whole(1, totalMax), "20", "none; one of the two tables must have it", "The ceiling."),
-  min_instances: key(is.whole(1, totalMax), "2", "`instances`", "The floor, until `aether scale` sets another."),
+  min_instances: key(is.whole(1, totalMax), "2", "`instances`", "The floor, until `aether app scale` sets another."),
   cpu: key(
     number(fields.cpu, "0.05 to 0.9; 0.7 is 70%"),
     "0.5",

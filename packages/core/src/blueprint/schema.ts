@@ -41,7 +41,12 @@ export const serviceKeys = {
     "the application's, if there is one service",
     "Unique in the cluster.",
   ),
-  instances: key(is.whole(0, totalMax), "3", "`1`", "How many run. A number from `aether scale` stays until this key changes."),
+  instances: key(
+    is.whole(0, totalMax),
+    "3",
+    "`1`",
+    "How many run. A number from `aether app scale` stays until this key changes.",
+  ),
   min_available: key(
     is.whole(1, totalMax),
     "2",

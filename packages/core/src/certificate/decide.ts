@@ -19,7 +19,7 @@ import {
 import * as events from "./events.ts";
 import { acmeAccountPath, certificates, pathOf } from "./state.ts";
 
-const noCertificate = (host: string) => reject("not_found", `no route of ${host} has TLS`, "see: aether tls list");
+const noCertificate = (host: string) => reject("not_found", `no route of ${host} has TLS`, "see: aether ingress tls list");
 const ifWanted = (world: World, host: string, event: DomainEvent) =>
   world.get(certificates, host) === undefined ? noCertificate(host) : { events: [event] };
 

@@ -14,22 +14,18 @@ import { clusters, type ClusterRow } from "../cluster/state.ts";
 export function decideConfigure(world: World, { id, configuration, replaces }: typeof ConfigureCluster.Type): Decision {
   const row = world.get(clusters, id)?.row;
   if (row === undefined)
-    return reject("not_found", `there is no cluster ${id} here`, "aether cluster bootstrap --config FILE initialises it");
+    return reject("not_found", `there is no cluster ${id} here`, "aether cluster bootstrap FILE initialises it");
   if (row.state !== "ready")
-    return reject(
-      "not_ready",
-      `cluster ${id} is still forming`,
-      "let its bootstrap finish first: aether cluster bootstrap --config FILE",
-    );
+    return reject("not_ready", `cluster ${id} is still forming`, "let its bootstrap finish first: aether cluster bootstrap FILE");
   const { configurationIndex = 0 } = row;
   if (replaces !== configurationIndex) {
     const message = `the configuration was changed at index ${configurationIndex}, after this change was decided on`;
-    return reject("stale", message, "look at the difference again: aether cluster apply --config FILE");
+    return reject("stale", message, "look at the difference again: aether cluster apply FILE");
   }
   const readable =
     memberSettingsOf(configuration) !== null && (!isCloud(row.provider) || cloudSettingsOf(configuration) !== null);
   if (!readable)
-    return reject("invalid", "the configuration does not say what members need", "aether cluster apply --config FILE writes one");
+    return reject("invalid", "the configuration does not say what members need", "aether cluster apply FILE writes one");
   // How many members there are is the row's own, and changes by another command.
   const changes = compareConfigurations(configurationInForce(row), configuration).filter(({ change }) => change !== "scale");
   if (changes.length === 0) return { events: [] };

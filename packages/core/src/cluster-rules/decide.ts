@@ -23,7 +23,7 @@ export const nodesMax = 1_000;
 
 const nothing: Decision = { events: [] };
 const noCluster = (name: string): Rejection =>
-  reject("not_found", `there is no cluster ${name} here`, "aether cluster bootstrap --config FILE initialises it");
+  reject("not_found", `there is no cluster ${name} here`, "aether cluster bootstrap FILE initialises it");
 const rowOf = (world: World, name: string): ClusterRow | undefined => world.get(clusters, name)?.row;
 
 export type FirstMember = (typeof commands.InitialiseCluster.Type)["members"][number];
@@ -92,11 +92,7 @@ export function decideScale(world: World, command: typeof commands.ScaleCluster.
   const row = rowOf(world, id);
   if (row === undefined) return noCluster(id);
   if (row.state !== "ready")
-    return reject(
-      "not_ready",
-      `cluster ${id} is still forming`,
-      "let its bootstrap finish first: aether cluster bootstrap --config FILE",
-    );
+    return reject("not_ready", `cluster ${id} is still forming`, "let its bootstrap finish first: aether cluster bootstrap FILE");
   const all = allMembers(world);
   const staying = all.filter((node) => !node.left && node.duty !== "shutting-down");
   const missing = Math.max(0, size - staying.length);

@@ -38,7 +38,7 @@ export function decideRecover(world: World, r: Recovering): Decision {
   const cluster = theCluster(world);
   if (cluster === undefined) {
     const message = `up to entry ${r.upTo} no cluster was initialised: there is nothing to recover`;
-    return reject("not_found", message, "aether cluster bootstrap --config FILE makes one");
+    return reject("not_found", message, "aether cluster bootstrap FILE makes one");
   }
   const rows = allMembers(world);
   const survivor = rows.find(({ member }) => member === r.old);

@@ -69,7 +69,7 @@ export const clusterRoutes = routeGroup("cluster", "The cluster as a whole.", {
     read: (world, { membership, index }) => {
       const stored = theCluster(world);
       if (stored !== undefined) return { ...stored.row, membership, index };
-      return reject("not_found", "there is no cluster here yet", "aether cluster bootstrap --config FILE initialises it");
+      return reject("not_found", "there is no cluster here yet", "aether cluster bootstrap FILE initialises it");
     },
   }),
   level: route({

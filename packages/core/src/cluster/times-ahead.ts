@@ -16,7 +16,7 @@ export function decideTimesAhead(world: World, command: typeof RecordLogTimeAhea
   const { at } = context;
   const row = world.get(clusters, id)?.row;
   if (row === undefined)
-    return reject("not_found", `there is no cluster ${id} here`, "aether cluster bootstrap --config FILE initialises it");
+    return reject("not_found", `there is no cluster ${id} here`, "aether cluster bootstrap FILE initialises it");
   if (at - clock <= aheadLeastMs || row.timesAhead?.at(-1)?.log === at) return { events: [] };
   return { events: [LogTimeAhead.of(id, { clock })] };
 }

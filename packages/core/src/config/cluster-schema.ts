@@ -149,7 +149,7 @@ const remoteCa = "the path of a file, or its text: certificates in PEM, at most 
 const backup = Schema.Struct({
   enabled: key(orDefault(Schema.Boolean.annotate({ expected: "true or false" }), backupDefaults.enabled), {
     type: "true or false",
-    doc: "Whether backups are automatic. `aether backup trigger` always works.",
+    doc: "Whether backups are automatic. `aether backup create` always works.",
     rule: "true or false",
     example: "true",
     default: String(backupDefaults.enabled),

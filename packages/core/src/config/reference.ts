@@ -5,7 +5,7 @@ import type { KeyDoc } from "./key-doc.ts";
 
 const head = `# cluster.toml
 
-One file describes a cluster: \`aether cluster bootstrap --config cluster.toml\`. It is TOML 1.0. This page is generated from
+One file describes a cluster: \`aether cluster bootstrap cluster.toml\`. It is TOML 1.0. This page is generated from
 the Schema that reads it (\`packages/core/src/config/cluster-schema.ts\`).
 
 \`\`\`toml

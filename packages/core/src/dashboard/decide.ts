@@ -26,7 +26,7 @@ export const dashboardRules = [
       );
     const displaced = own.length < ofPersonMax ? [] : own.slice(0, 1);
     if (world.count(dashboards) - displaced.length >= rowsMax)
-      return reject("too_many", `the dashboard has ${rowsMax} links and sessions`, "end some: aether dashboard sessions");
+      return reject("too_many", `the dashboard has ${rowsMax} links and sessions`, "end some: aether dashboard session list");
     const until = Math.min(at + linkMs, notAfter);
     const ended = displaced.map((one) => DashboardSessionEnded.of(one.id, { name, why: "displaced" }));
     const created = DashboardLinkCreated.of(id, { name, role, issue, notAfter, ttlMs, direct, hash, until });
@@ -41,7 +41,7 @@ export const dashboardRules = [
   EndDashboardSession.decidedBy((world, { id }, context) => {
     const name = world.get(dashboards, id)?.row.name;
     if (name === undefined)
-      return reject("not_found", `there is no dashboard session ${id}`, "aether dashboard sessions lists them");
+      return reject("not_found", `there is no dashboard session ${id}`, "aether dashboard session list lists them");
     const why = context.actor.role === "member" ? "signed-out" : "revoked";
     return actorRefusal(world, context) ?? { events: [DashboardSessionEnded.of(id, { name, why })] };
   }),

@@ -59,7 +59,7 @@ export function matchRules(world: World, inventory: MachineInventory): Matched |
     return {
       outcome: "none",
       message: "no enrollment rule matches it",
-      hint: "add a rule to a fleet file, then: aether apply -f FILE",
+      hint: "add a rule to a fleet file, then: aether apply FILE",
     };
   if (tied.length === 0) return assignmentOf(world, source, winner);
   const names = `${winners

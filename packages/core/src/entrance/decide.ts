@@ -16,7 +16,7 @@ export const entranceRules = [
     const row = world.get(entrances, id)?.row;
     if (row?.closing === false && isSameJson(row.settings, settings)) return { events: [] };
     if (row === undefined && world.count(entrances) >= entrancesMax)
-      return reject("too_many", `the cluster has ${entrancesMax} entrances`, "close one first: aether entrance close NODE");
+      return reject("too_many", `the cluster has ${entrancesMax} entrances`, "close one first: aether ingress close NODE");
     return (
       unfitNode(world, id) ??
       unfitForBalancers(world, id, settings) ??
@@ -26,7 +26,7 @@ export const entranceRules = [
   }),
   CloseEntrance.decidedBy((world, { id }) => {
     const row = world.get(entrances, id)?.row;
-    if (row === undefined) return reject("not_found", `node ${id} is no entrance`, "see: aether entrance list");
+    if (row === undefined) return reject("not_found", `node ${id} is no entrance`, "see: aether ingress list");
     if (!mayServe(world, id)) return { events: [EntranceClosed.of(id, {})] };
     return { events: row.closing ? [] : [EntranceCloseOrdered.of(id, {})] };
   }),
@@ -91,7 +91,7 @@ function unfitSettings(
   if (httpPort === httpsPort) return reject("invalid", `HTTP and HTTPS cannot share port ${httpPort}`, "choose two ports");
   // By name: routings read entrances, and two folders do not import each other.
   const taken = [httpPort, httpsPort].find((port) => world.countBy("routing", "port", String(port)) > 0);
-  if (taken !== undefined) return reject("conflict", `a TCP route has port ${taken}`, "see: aether routes list");
+  if (taken !== undefined) return reject("conflict", `a TCP route has port ${taken}`, "see: aether ingress route list");
   if (virtual === undefined) return undefined;
   if (address !== "0.0.0.0" && address !== "::")
     return reject("invalid", "an entrance with a virtual address must listen on all addresses", "leave out --address");

@@ -11,10 +11,10 @@ const nodeOfPlacement = (world: World, id: string): readonly string[] => {
 function actionOf(node: string, command: string) {
   const path = `/v1/fences/${node}`;
   const action = new Map([
-    [`aether fence confirm ${node} --because TEXT`, post("Confirm that it is off", `${path}/confirm`, {}, "because")],
-    [`aether fence cancel ${node} --because TEXT`, post("Cancel the fence", `${path}/cancel`, {}, "because")],
+    [`aether fence confirm ${node} --reason TEXT`, post("Confirm that it is off", `${path}/confirm`, {}, "because")],
+    [`aether fence cancel ${node} --reason TEXT`, post("Cancel the fence", `${path}/cancel`, {}, "because")],
     [`aether fence unlock ${node}`, post("Unlock", `${path}/unlock`)],
-    [`aether fence --because TEXT ${node}`, post("Switch it off", path, {}, "because")],
+    [`aether fence start --reason TEXT ${node}`, post("Switch it off", path, {}, "because")],
   ]).get(command);
   return action && { action };
 }

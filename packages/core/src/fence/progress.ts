@@ -24,7 +24,7 @@ export function progressOf(world: World, node: string): Progress {
   const progress = attempt(world, node, row);
   if (row.rounds === 0) return progress;
   // The alarm stays on while the levels are tried again.
-  const cancel = { when: "the node still speaks; to give up", command: `aether fence cancel ${node} --because TEXT` };
+  const cancel = { when: "the node still speaks; to give up", command: `aether fence cancel ${node} --reason TEXT` };
   return { ...progress, needsPerson: true, next: contactOf(world, node) === "reachable" ? cancel : statement(node) };
 }
 
@@ -48,7 +48,7 @@ export function unprovenText(world: World, instance: string, node: string, incar
 
 const statement = (node: string) => ({
   when: "if you know that box to be off",
-  command: `aether fence confirm ${node} --because TEXT`,
+  command: `aether fence confirm ${node} --reason TEXT`,
 });
 
 export function poolOfNode(world: World, node: string): string | null {
@@ -79,7 +79,7 @@ function attempt(world: World, node: string, { state, trying }: FenceRow): Progr
 
 function held(world: World, node: string, hold: Hold): Progress {
   // With the flag first, a node that is named like a verb is taken as a node.
-  const anyway = ["to switch it off anyway", `aether fence --because TEXT ${node}`] as const;
+  const anyway = ["to switch it off anyway", `aether fence start --reason TEXT ${node}`] as const;
   const { when: ifOff, command: confirm } = statement(node);
   const texts: Record<Hold, readonly [status: string, when: string, command: string]> = {
     lock: ["the node is locked", "to let it go on", `aether fence unlock ${node}`],
@@ -91,7 +91,7 @@ function held(world: World, node: string, hold: Hold): Progress {
     pool: [
       "too many nodes of the pool are silent",
       "if the network is not at fault",
-      `aether fence --held ${poolOfNode(world, node)} --because TEXT`,
+      `aether fence start --held ${poolOfNode(world, node)} --reason TEXT`,
     ],
   };
   const [status, when, command] = texts[hold];

@@ -29,7 +29,7 @@ export const fleetRules = [
       return reject(
         "stale",
         `the plan is no longer that of revision ${revision}: the cluster or the files have changed`,
-        "plan again: aether apply -f FILE --dry-run",
+        "plan again: aether apply FILE --dry-run",
       );
     return { events: plan.changes.map((change) => eventOf(change, `${context.actor.role}:${context.actor.name}`)) };
   }),

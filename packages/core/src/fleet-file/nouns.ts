@@ -87,6 +87,6 @@ function wideningRefusal(before: World, after: World): Rejection | null {
     : reject(
         "conflict",
         `after this restore, ${consentText(widened)} could wipe data that nobody has agreed to lose`,
-        'first apply it with approval = "manual": aether apply -f FILE',
+        'first apply it with approval = "manual": aether apply FILE',
       );
 }

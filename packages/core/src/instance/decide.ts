@@ -48,7 +48,7 @@ function cloudOf(world: World, node: string, isAgent = false): Exclude<Provider,
     provider === "hosts"
       ? `cluster ${cluster.id} is on your own machines: its leader makes none`
       : `cluster ${cluster.id} is on this computer: its nodes have no machines`,
-    "aether cluster scale --nodes N changes how many there are",
+    "aether cluster scale --members N changes how many there are",
   );
 }
 

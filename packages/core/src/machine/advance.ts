@@ -70,7 +70,7 @@ function imageWait(d: Draft): Wait {
   const fault = d.row.reboot === null ? null : (d.row.report?.fault ?? null);
   return {
     for: `it to boot the image${fault === null ? "" : ` (its agent cannot do that: ${fault})`}`,
-    next: `aether machine power ${d.id} boot --from usb`,
+    next: `aether machine power ${d.id} boot --boot-source usb`,
   };
 }
 
@@ -257,7 +257,7 @@ function attemptStep(d: Draft): Wait | void {
     return { for: `the installer, at step ${attempt?.step} of attempt ${attempt?.number}`, next: history };
   if (boot === null) return imageWait(d);
   if (grant === null && d.world.countBy(machines, "slot", "taken") >= slotsMax(d.world))
-    return { for: `one of the ${slotsMax(d.world)} slots for installations`, next: `aether settings set ${slotsSetting} NUMBER` };
+    return { for: `one of the ${slotsMax(d.world)} slots for installations`, next: `aether setting set ${slotsSetting} NUMBER` };
   if (attempt === null) return { for: "the installer to begin; if it does not run, boot the image", next: history };
   const why = attempt.error === null ? "" : `, after ${attempt.step} failed: ${attempt.error}`;
   return { for: `attempt ${attempt.number + 1}${why}; if the installer does not run, boot the image`, next: history };

@@ -29,7 +29,7 @@ type Wanted = Omit<NodeAssignment, "node"> & Pick<Matched, "namePattern" | "cons
 export function assign(d: Draft): Assigned | Wait {
   const { facts } = d;
   if (facts === undefined) return { for: "its facts", next: `aether machine inspect ${d.id}` };
-  const held = (why: string): Wait => ({ for: `an operator: ${why}`, next: `aether enrollment explain ${d.id}` });
+  const held = (why: string): Wait => ({ for: `an operator: ${why}`, next: `aether fleet enrollment explain ${d.id}` });
   const wanted = wantedOf(d, facts);
   if (typeof wanted === "string") return held(wanted);
   const resolved = resolveClass(d.world, wanted.class);

@@ -184,7 +184,7 @@ function choose(d: Draft, asked: Asked, keeps = false): Rejection | null {
   if (name === undefined) return reject("invalid", `machine ${d.id} has no class yet`, "name one with --class");
   const resolved = resolveClass(d.world, name);
   if (typeof resolved === "string")
-    return reject("conflict", resolved, "name another with --class; aether class list shows them");
+    return reject("conflict", resolved, "name another with --class; aether fleet class list shows them");
   const node = asked.node ?? assignment?.node ?? before?.node ?? null;
   const choice = { class: name, pool: asked.pool ?? has?.pool ?? "default", labels: ownLabels(d, has), node };
   if (!isSameJson(choice, before)) d.add(events.MachineClassChosen.of(d.id, choice));
@@ -201,7 +201,7 @@ function consent(d: Draft, wipes: readonly DiskWipe[], { disks: shown }: Asked):
     return reject(
       "stale",
       `machine ${d.id} would have other disks wiped: ${given.disks.join(", ")}`,
-      `see: aether enrollment explain ${d.id}`,
+      `see: aether fleet enrollment explain ${d.id}`,
     );
   d.add(events.WipeConsented.of(d.id, given));
   return null;

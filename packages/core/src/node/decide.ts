@@ -21,7 +21,7 @@ function need(world: World, name: string): NodeRow | Rejection {
     reject(
       "not_found",
       `there is no node ${name}`,
-      "aether node list shows those there are; aether cluster scale --nodes N makes room for more",
+      "aether node list shows those there are; aether cluster scale --members N makes room for more",
     )
   );
 }
@@ -53,7 +53,7 @@ export function decideJoin(world: World, command: typeof commands.JoinNode.Type,
     return reject("conflict", message, "a node without its data folder comes back with RejoinNode, under a new number");
   }
   const joined = events.NodeJoined.of(row.name, { member, address: command.address });
-  const decision = step(row, joined, "aether cluster scale --nodes N makes room for a new node");
+  const decision = step(row, joined, "aether cluster scale --members N makes room for a new node");
   return "rejected" in decision ? decision : { ...decision, answer: { member } };
 }
 

@@ -41,12 +41,12 @@ export const operationSources: ReadonlyMap<string, Source> = new Map([
   source("deployment", deployments, ({ id, row }) => {
     if (isFinal(row.state)) return null;
     const split = row.split === null ? "" : `, ${percentText(row.split)} of the traffic`;
-    const promote = `aether deploy promote ${id}`;
+    const promote = `aether app promote ${id}`;
     const commands: Record<WaitReason, string | null> = {
       gate: promote,
       "little-traffic": promote,
-      paused: `aether deploy resume ${id}`,
-      "stable-unhealthy": `aether deploy status ${id}`,
+      paused: `aether app resume ${id}`,
+      "stable-unhealthy": `aether app status ${id}`,
       "proxy-behind": null,
     };
     return {

@@ -23,7 +23,7 @@ export const rebootRules = [
     const nodes = [...new Set([...(command.nodes ?? []), ...ofPool.map((one) => one.id).filter((name) => !left.has(name))])];
     if (nodes.length === 0)
       return pool === undefined
-        ? reject("invalid", "a reboot needs nodes or a pool", "see: aether node reboot --help")
+        ? reject("invalid", "a reboot needs nodes or a pool", "see: aether reboot start --help")
         : reject("not_found", `pool ${pool} has no node that is in contact`, "aether pool list shows the pools");
     if (nodes.length > rebootNodesMax)
       return reject("too_large", `a reboot has at most ${rebootNodesMax} nodes`, "name a part of them");

@@ -12,7 +12,7 @@ import type { ReceiverSpec } from "./target.ts";
 const receiversMax = 32;
 
 export const noSuchReceiver = (name: string): Rejection =>
-  reject("not_found", `there is no receiver ${name}`, "see: aether alerts receiver list");
+  reject("not_found", `there is no receiver ${name}`, "see: aether alert receiver list");
 
 /** A member's receipt may come after the receiver was removed. */
 const ofReceiver =
@@ -40,7 +40,7 @@ export const receiverRules = [
       return reject(
         "too_large",
         `a cluster has at most ${receiversMax} receivers`,
-        "remove one first; see: aether alerts receiver list",
+        "remove one first; see: aether alert receiver list",
       );
     if (target.type === "email" && (target.user === undefined) !== (target.password === undefined))
       return reject("invalid", `receiver ${id}: user and password go together`, "give both, or none");

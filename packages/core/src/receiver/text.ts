@@ -72,7 +72,7 @@ export function groupText({ at }: Message, { rule, severity, firing, unanswered,
     ...linesOf("STILL", unanswered),
     firing.count + unanswered.count === 0
       ? []
-      : `  to stop reminders: aether alerts ack ${/^[\w.:@-]+$/.test(ack ?? "") ? ack : rule}`,
+      : `  to stop reminders: aether alert ack ${/^[\w.:@-]+$/.test(ack ?? "") ? ack : rule}`,
     head("RESOLVED", resolved),
     resolved.alerts.map(({ summary, since, until }) => `- ${summary} (lasted ${spanText(Math.max(0, until - since))})`),
   ]

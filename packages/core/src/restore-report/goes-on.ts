@@ -28,7 +28,7 @@ export function workThatGoesOn(world: World): readonly LooseEnd[] {
       return work !== null && { what: `the ${work} of machine ${id} goes on`, command: `aether machine cancel ${id}` };
     }),
     ...each(volumeJobs, ({ id, row }) => {
-      const command = row.state === "swapping" ? `aether volume jobs ${row.volume}` : `aether volume cancel ${id}`;
+      const command = row.state === "swapping" ? `aether volume job list ${row.volume}` : `aether volume job cancel ${id}`;
       return (
         isOpen(row) &&
         replacesData(row.task) &&

@@ -18,7 +18,7 @@ import { routings, routingsMax } from "./state.ts";
 const tenantPortMin = 1_024;
 /** Each may cost a listener on every entrance, or a certificate and its secret. */
 const tenantRoutesMax = 256;
-const see = "choose another, or see: aether routes list";
+const see = "choose another, or see: aether ingress route list";
 
 /** No events if it is so already. Call it once for an id in one decision. */
 export function setRouting(
@@ -74,7 +74,7 @@ function featureRefusal(world: World, routing: Pick<Routing, "routes">): Rejecti
   return reject(
     "conflict",
     `the entrance ${builtin.id} runs the built-in proxy, which cannot serve ${http2Key}`,
-    `install HAProxy there, then: aether entrance open ${builtin.id} --proxy haproxy; or give the service a TCP route`,
+    `install HAProxy there, then: aether ingress open ${builtin.id} --proxy haproxy; or give the service a TCP route`,
   );
 }
 

@@ -13,7 +13,7 @@ export const routingRules = [
   }),
   RemoveRouting.decidedBy((world, { id }) =>
     world.get(routings, id) === undefined
-      ? reject("not_found", `there is no routing ${id}`, "see: aether routes list")
+      ? reject("not_found", `there is no routing ${id}`, "see: aether ingress route list")
       : { events: removeRouting(world, id) },
   ),
   ReportRouting.decidedBy((world, { id, stamp, state }, { actor }) => {

@@ -6,7 +6,7 @@ const target = (minimum: number, maximum: number) => Schema.Number.check(Schema.
 const Instances = between(1, 100_000);
 
 export const ScalingPolicy = Schema.Struct({
-  /** The service's floor, until `aether scale` sets another. */
+  /** The service's floor, until `aether app scale` sets another. */
   min: Instances,
   max: Instances,
   /** Targets for each instance: the share of its CPU reservation, open requests, requests a second. */
@@ -38,5 +38,5 @@ export const policyDefaults = {
   model: null,
 } as const satisfies Omit<ScalingPolicy, "min" | "max">;
 
-/** `aether scale` may set a floor above the blueprint's ceiling. */
+/** `aether app scale` may set a floor above the blueprint's ceiling. */
 export const ceilingOf = ({ max }: ScalingPolicy, floor: number): number => Math.max(max, floor);

@@ -35,7 +35,7 @@ export function ownerRefusal(world: World, workload: Workload, command: string):
   const owner = ownerOf(world, workload);
   const isHarmless = command === RestartWorkload.type || (command === RemoveWorkload.type && workload.row.wanted === "removed");
   if (owner === undefined || isHarmless) return null;
-  const hint = `use: aether scale ${owner.id} --instances N, aether rollback ${owner.id}, or aether apps remove ${owner.id}`;
+  const hint = `use: aether app scale ${owner.id} --instances N, aether app rollback ${owner.id}, or aether app remove ${owner.id}`;
   return reject("conflict", `workload ${workload.id} belongs to the application ${owner.row.application}`, hint);
 }
 
@@ -74,6 +74,6 @@ export function serviceHint(world: World, caller: Identity, name: string): Rejec
   return reject(
     "not_found",
     `${name} is a service, and runs as ${releases.join(" and ") || "no workload"}`,
-    "give a workload's name; see: aether apps",
+    "give a workload's name; see: aether app list",
   );
 }

@@ -71,7 +71,7 @@ export function promotionRefusal(world: World, volume: Volume): Rejection | null
   return reject(
     "conflict",
     `nothing proves that ${node} has stopped writing to ${id}`,
-    `first: aether fence ${node} --because TEXT`,
+    `first: aether fence start ${node} --reason TEXT`,
   );
 }
 

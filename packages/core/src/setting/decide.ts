@@ -35,12 +35,12 @@ function checkQuota(world: World, id: string, before: SettingRow | undefined, af
   if (bytes < settingsBytesMax || (before !== undefined && jsonBytes(after) <= jsonBytes(before))) return null;
   const [used, limit] = [bytes, settingsBytesMax].map((each) => Math.floor(each / 1024 ** 2));
   const message = `setting ${id}: all settings together take ${used} MiB, and the limit is ${limit} MiB`;
-  return reject("too_large", message, "make room with aether settings remove KEY; it counts a few seconds later");
+  return reject("too_large", message, "make room with aether setting remove KEY; it counts a few seconds later");
 }
 
 export function decideRemove(world: World, { id }: typeof commands.RemoveSetting.Type): Decision {
   if (world.get(settings, id) === undefined) {
-    return reject("not_found", `there is no setting ${id}`, "aether settings list shows those there are");
+    return reject("not_found", `there is no setting ${id}`, "aether setting list shows those there are");
   }
   const threshold = thresholdOf(id);
   const refused = threshold === undefined ? null : checkThreshold(world, threshold, threshold.default);

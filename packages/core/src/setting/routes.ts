@@ -69,7 +69,7 @@ export const settingRoutes = routeGroup("settings", "Versioned values.", {
     etag: true,
     read: (world, { params: { key } }) =>
       showSetting(world, key) ??
-      reject("not_found", `there is no setting ${key}`, "GET /v1/settings shows what there is (aether settings list)"),
+      reject("not_found", `there is no setting ${key}`, "GET /v1/settings shows what there is (aether setting list)"),
   }),
   put: route({
     method: "PUT",

@@ -25,7 +25,7 @@ export const tenantRules = [
   RemoveTenant.decidedBy((world, { id }) => {
     if (world.get(tenants, id) === undefined) return reject("not_found", `there is no tenant ${id}`, "see: aether tenant list");
     if (world.countBy("app-service", "tenant", id) > 0)
-      return reject("conflict", `tenant ${id} has applications`, "remove them first; see: aether apps");
+      return reject("conflict", `tenant ${id} has applications`, "remove them first; see: aether app list");
     if (world.countBy(workloads, "tenant", id) > 0)
       return reject(
         "conflict",

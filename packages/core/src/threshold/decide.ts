@@ -27,7 +27,7 @@ export const thresholdRules = [
   UnsetThreshold.decidedBy((world, { id, key }) => {
     const row = world.get(scopedThresholds, id)?.row ?? {};
     const shares = Object.fromEntries(Object.entries(row).filter(([other]) => other !== key));
-    if (row[key] === undefined) return reject("not_found", `${key} is not set for ${id}`, "see: aether thresholds list");
+    if (row[key] === undefined) return reject("not_found", `${key} is not set for ${id}`, "see: aether alert threshold list");
     return { events: [ThresholdsSet.of(id, { shares })] };
   }),
 ];

@@ -34,7 +34,7 @@ const openMax = 16;
 const ownSnapshotsMax = snapshotsMax / 2;
 
 export const noVolume = (id: string): Rejection => reject("not_found", `there is no volume ${id}`, "see: aether volume list");
-export const noJob = (id: string): Rejection => reject("not_found", `there is no job ${id}`, "see: aether volume jobs");
+export const noJob = (id: string): Rejection => reject("not_found", `there is no job ${id}`, "see: aether volume job list");
 
 export const volumeJobRules = [
   commands.RequestVolumeJob.decidedBy((world, { id, task }, context) => {
@@ -48,10 +48,10 @@ export const volumeJobRules = [
       taskRefusal(world, workload, id, task);
     if (refusal !== null) return refusal;
     const open = world.by(volumeJobs, "instance", parentOf(id));
-    if (open.length >= openMax) return reject("too_large", `${openMax} jobs wait already`, `see: aether volume jobs ${id}`);
+    if (open.length >= openMax) return reject("too_large", `${openMax} jobs wait already`, `see: aether volume job list ${id}`);
     const rival = open.find(({ row }) => row.volume === id && replacesData(row.task) && !row.cancelling);
     if (rival !== undefined && replacesData(task))
-      return reject("conflict", `${id} is being restored already`, `wait, or: aether volume cancel ${rival.id}`);
+      return reject("conflict", `${id} is being restored already`, `wait, or: aether volume job cancel ${rival.id}`);
     // A restore waits neither for a dead node nor for upkeep.
     const isInTheWay = ({ row }: VolumeJob): boolean =>
       row.node !== null && !replacesData(row.task) && !row.cancelling
@@ -70,9 +70,13 @@ export const volumeJobRules = [
     const refusal = actorRefusal(world, context);
     if (refusal !== null) return refusal;
     if (row.cancelling || row.state === "cancelled") return nothing;
-    if (!isOpen(row)) return reject("conflict", `job ${id} has ${row.state}`, `see: aether volume jobs ${row.volume}`);
+    if (!isOpen(row)) return reject("conflict", `job ${id} has ${row.state}`, `see: aether volume job list ${row.volume}`);
     if (row.state === "swapping")
-      return reject("conflict", `${row.node} is replacing the data`, `if it is dead: aether fence ${row.node} --because TEXT`);
+      return reject(
+        "conflict",
+        `${row.node} is replacing the data`,
+        `if it is dead: aether fence start ${row.node} --reason TEXT`,
+      );
     return { events: [row.state === "queued" ? cancellation(id) : VolumeJobCancelOrdered.of(id, {})] };
   }),
   commands.ReportVolumeJob.decidedBy((world, { id, stamp, state }, { actor, bits }) => {
@@ -113,7 +117,7 @@ function taskRefusal(world: World, workload: Workload, id: string, task: JobTask
   if (row?.wanted !== "kept") return reject("conflict", `volume ${id} is being deleted`);
   if (!row.used) return reject("conflict", `volume ${id} has no data yet`, `see: aether workload show ${workload.id}`);
   if (task.kind === "backup") return null;
-  const [snapshots, hint] = [snapshotsOf(world, id), `see: aether volume backups ${id}`];
+  const [snapshots, hint] = [snapshotsOf(world, id), `see: aether volume backup list ${id}`];
   const exists = snapshots.some(({ name }) => "name" in task && name === task.name);
   if (task.kind !== "snapshot") return exists ? null : reject("not_found", `${id} has no such snapshot`, hint);
   if (exists || jobsOf(world, id).some((job) => isOpen(job.row) && "name" in job.row.task && job.row.task.name === task.name))
@@ -156,7 +160,7 @@ function restoreRefusal(
       return reject(
         "conflict",
         `the volume of a daemon stays on ${slot}`,
-        `add --node ${slot}, or restore another with --from ${id}`,
+        `add --node ${slot}, or restore another with --from-volume ${id}`,
       );
   }
   if (node !== undefined) {

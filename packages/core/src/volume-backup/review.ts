@@ -103,7 +103,7 @@ export function swapObstacle(world: World, { row: { volume, node } }: VolumeJob)
   if (writer !== undefined)
     return answers(world, writer)
       ? `its instance on ${writer} is stopping`
-      : `nothing proves that ${writer} has stopped writing; first: aether fence ${writer} --because TEXT`;
+      : `nothing proves that ${writer} has stopped writing; first: aether fence start ${writer} --reason TEXT`;
   const read = readerRefusal(world, [world.get(volumes, volume) ?? []].flat());
   if (read !== null) return `${read.message}; ${read.hint}`;
   if (row?.promotion != null) return `the replica of ${volume} is being promoted`;

@@ -28,7 +28,7 @@ export function Backups() {
                 label="Backups, the newest first"
                 rows={answer.backups.filter(({ index }) => !isPast() || index <= shown().index)}
                 keyOf={({ commit }) => commit}
-                empty={<Empty command="aether backup trigger">There is no backup. An operator makes one with:</Empty>}
+                empty={<Empty command="aether backup create">There is no backup. An operator makes one with:</Empty>}
                 columns={{
                   Backup: ({ commit }) => (
                     <a href={href({ view: "backups", id: commit.slice(0, 12) })}>

@@ -139,7 +139,7 @@ function timeSaysNothing(time: number, { from, to, aheadMs }: Stretch): Rejectio
   const message =
     `entries ${from} to ${to} carry times that were up to ${minutes} min ahead of the clock: ` +
     `what had been written by ${new Date(time).toISOString()} cannot be told`;
-  return reject("conflict", message, `aether events --from ${from} shows them; then: aether backup restore --at-index N`);
+  return reject("conflict", message, `aether events --from-index ${from} shows them; then: aether backup restore --at-index N`);
 }
 
 async function ofCommit(d: BackupDeps, reader: BackupReader, name: string): Promise<Found> {

@@ -11,7 +11,7 @@ it("a plan warns of a certificate that cannot be had", async () => {
   expect(await warnings('tls_secret = "no/such"')).toEqual([
     expect.stringMatching(/web.example.com .*aether secret set no\/such/),
   ]);
-  expect(await warnings('tls = "acme"')).toEqual([expect.stringMatching(/no ACME server.*aether tls acme/)]);
+  expect(await warnings('tls = "acme"')).toEqual([expect.stringMatching(/no ACME server.*aether ingress tls acme/)]);
   expect(await warnings('tls = "cluster"')).toEqual([]);
 });
 
@@ -28,7 +28,7 @@ it("a renamed service is told how to get its route, and that works", async () =>
   const site = await servingSite();
   const renamed = serviceText(1).replace('"web"', '"front"');
   expect(site.try(site.command(renamed))).toMatchObject({
-    rejection: { hint: expect.stringMatching(/rename.*apps remove web/) },
+    rejection: { hint: expect.stringMatching(/rename.*app remove web/) },
   });
   await site.deploy(renamed.replace(/routes = .*/, 'ports = [{ name = "http" }]'));
   await site.order("RemoveService", "web");

@@ -51,7 +51,7 @@ it("follows its orders, waits by their tags, and announces itself again when it 
     announced,
     { order: "inspect", tag: "1" },
     {},
-    { order: "wait", reason: "no rule matches", next: "aether enrollment explain box-1", tag: "2" },
+    { order: "wait", reason: "no rule matches", next: "aether fleet enrollment explain box-1", tag: "2" },
     refusal("unauthenticated"),
     announced,
     { order: "rescue", tag: "3" },
@@ -65,7 +65,7 @@ it("follows its orders, waits by their tags, and announces itself again when it 
       "shells true, order after 3, shells false, order after 4, order after 5",
   );
   expect(box.said.slice(0, 5)).toEqual([
-    "waiting: no rule matches; next: aether enrollment explain box-1",
+    "waiting: no rule matches; next: aether fleet enrollment explain box-1",
     expect.stringContaining("root shell"),
     "waiting: it is active, but no disk holds a system to start",
     expect.stringContaining("boot a newer image"),

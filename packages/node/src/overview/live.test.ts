@@ -104,7 +104,7 @@ describe("the live overview", () => {
     log.write([...fenceEvents.slice(0, 1), ...rebootEvents.slice(0, 1), ...rebootEvents.slice(4, 5)]);
     log.write([requested, started, waiting].filter((event) => event !== undefined));
     expect((await read()).operations).toMatchObject([
-      { thing: "deployment/web.2", command: "aether deploy promote web.2" },
+      { thing: "deployment/web.2", command: "aether app promote web.2" },
       { text: "a7 is draining: new disk", command: null },
       { thing: "fence/box7", state: "requested" },
       { kind: "reboot", progress: { done: 0, total: 1 } },

@@ -66,7 +66,7 @@ async function renew(o: Deps, socket: TLSSocket): Issued {
 
 const signer = ({ node, authority }: Deps): Promise<ClusterCa | Rejection> =>
   authority().catch((error: Error) => {
-    const hint = "ask another member with --endpoint; local members get the key from aether cluster bootstrap --config FILE";
+    const hint = "ask another member with --endpoint; local members get the key from aether cluster bootstrap FILE";
     return reject("not_ready", `${node} cannot sign certificates: ${error.message}`, hint);
   });
 

@@ -105,8 +105,7 @@ export interface RecoverTiming {
 const pageBytes = 1024 * 1024;
 /** What is applied and not on disk is in memory. */
 const flushEntries = 16_384;
-const otherDisk =
-  "recover from another member's disk, or from a backup: aether cluster bootstrap --config FILE --from-backup REPO";
+const otherDisk = "recover from another member's disk, or from a backup: aether cluster bootstrap FILE --from-backup REPO";
 
 /** Turns the copy into the new member's disk. Rejects when the disk fails; the copy is then of no use, and the original as it was. */
 export async function recoverDisk(

@@ -22,7 +22,7 @@ name = "worker-{n}"
 export async function bootWaitingMachine(shell: PageShell, serial: string): Promise<() => void> {
   writeFileSync(join(shell.folder, "fleet.toml"), fleet);
   const declared = await shell.run(
-    "aether artifact upload cluster.toml --name debian --version 12 && aether apply -f fleet.toml --yes",
+    "aether artifact upload cluster.toml --name debian --version 12 && aether apply fleet.toml --yes",
   );
   if (declared.code !== 0) throw new Error(declared.printed.join("\n"));
   const context = chooseContext(await readContexts(join(shell.folder, "home/.aether")), "local", undefined);

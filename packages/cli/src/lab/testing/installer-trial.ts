@@ -52,7 +52,7 @@ async function rescue(): Promise<void> {
 
 async function reinstall(debian: string): Promise<void> {
   writeFileSync(fleetFile, debian);
-  await page.run("aether apply -f lab.toml --yes && aether machine reinstall lab-1 --consent-wipe && aether lab wait");
+  await page.run("aether apply lab.toml --yes && aether machine reinstall lab-1 --consent-wipe && aether lab wait");
   assert.match(partitions(), /aether-root-/);
   await consoleSays("installing the boot loader");
   ok("Debian replaces it");

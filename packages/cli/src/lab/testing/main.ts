@@ -80,7 +80,7 @@ try {
   await pullCables(page);
   // A drain would wait for ever for a place for it.
   if (machines === 1) await page.run("aether workload remove hello");
-  await page.typeThrough("aether fence", typed);
+  await page.typeThrough("aether fence start", typed);
   assert.equal((await page.boxes()).filter(({ power }) => power === "off").length, 1, "the fence has switched one machine off");
   await page.typeThrough("lab wait", typed);
   if (machines === 1) page.skipTo("lab down");
