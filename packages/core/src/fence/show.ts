@@ -33,7 +33,8 @@ export function showFence(world: World, node: string): FenceShown {
       ? [...new Set([...stranded, ...exclusiveOn(world, node).filter(endsByFence)])]
       : stranded;
   const progress = stranded.length > 0 ? strandedProgress(node, earlierBox) : progressOf(world, node);
-  const runsOn = state === "proven" && proof?.by === "lease" ? runningOn(world, node).map(nameOf) : [];
+  // Also once it is closed: the fence of a node that speaks closes right after its proof.
+  const runsOn = proof?.by === "lease" ? runningOn(world, node).map(nameOf) : [];
   const nextTryAt = row === undefined || state === "acting" ? Infinity : startOf(world, node, row);
   return {
     node,
@@ -47,7 +48,8 @@ export function showFence(world: World, node: string): FenceShown {
     pool: poolOfNode(world, node),
     ...progress,
     ...(runsOn.length > 0 && { runsOn }),
-    ...(runsOn.length > 0 &&
+    ...(state === "proven" &&
+      runsOn.length > 0 &&
       stranded.length === 0 && { status: `proven by lease; ${runsOn[0]} may still run there`, next: null }),
     // Other work has moved without a proof, and a person has had the last word on a cancelled fence.
     needsPerson:

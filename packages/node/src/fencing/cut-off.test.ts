@@ -115,6 +115,13 @@ describe("one that runs on", () => {
     expect([r.orders, r.where("db"), r.where("lock")]).toEqual([["a1 off"], ["a2 running"], ["a2 running"]]);
   });
 
+  it("is named by an operator's fence that only had a lease, and has closed because the node speaks", async () => {
+    setLevels(lease);
+    await r.order("RequestFence", "a1", { because: "test" });
+    await r.pass(60_000);
+    expect(showFence(r.world, "a1")).toMatchObject({ state: "closed", proof: { by: "lease" }, runsOn: ["db.0"] });
+  });
+
   it("is not freed by giving its node up after such a proof", async () => {
     setLevels(lease);
     await cutOff();
