@@ -5,6 +5,8 @@ import { compileCache } from "../packages/cli/src/testing/built-command.ts";
 import { daemonNodeOptions } from "../packages/node/src/process/node-options.ts";
 
 export const setup = (): void => {
+  // The runner of suites builds once for all its jobs.
+  if (process.env["AETHER_TESTS_BUILT"] === "yes") return;
   execFileSync(process.execPath, [join(import.meta.dirname, "build.ts")], { stdio: ["ignore", "ignore", "inherit"] });
   // Node writes its compile cache when a process ends in order, and most daemons of tests are killed.
   for (const name of ["cli", "node"]) {

@@ -1,15 +1,12 @@
 /**
  * The tree tidies itself: what a reviewer would say every time is said here once.
  */
-import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, statSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { listFiles, root } from "./suites/tree.ts";
 
-const root = resolve(import.meta.dirname, "..");
-const tracked = execFileSync("git", ["ls-files", "--cached", "--others", "--exclude-standard"], { cwd: root, encoding: "utf8" })
-  .split("\n")
-  .filter((file) => file !== "" && existsSync(join(root, file)));
+const tracked = listFiles();
 const text = (file: string): string => readFileSync(join(root, file), "utf8");
 const code = tracked.filter((file) => /\.(tsx?|js|mjs)$/.test(file) && !file.startsWith("fixtures/"));
 const topLevel = new Set([

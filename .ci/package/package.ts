@@ -1,5 +1,5 @@
 /**
- * `npm run package`: everything that people install, in dist/: the npm package, Debian packages and bundles for amd64 and arm64, and their digests.
+ * `npm run package`: what people install, in dist/: the npm package, a Debian package and a bundle for each processor, and their digests.
  * What for: docs/install.md.
  */
 import { execFileSync } from "node:child_process";
@@ -11,10 +11,11 @@ import { listContents } from "./contents.ts";
 import { makeDebianPackage } from "./debian.ts";
 import type { Arch } from "./platform.ts";
 
-const usage = `usage: npm run package -- [--out DIR] [--arch amd64,arm64] [--quick]
+const usage = `usage: npm run package -- [--out DIR] [--arch amd64,arm64] [--small | --quick]
 
 --out DIR     where the packages are put; what lies there is replaced (dist)
---arch LIST   for which processors there are to be Debian packages and bundles; "none" for the npm package alone (amd64,arm64)
+--arch LIST   for which processors there are to be Debian packages and bundles; "none" for the npm package alone (this computer's)
+--small       with the strongest compression, for a release; it takes minutes
 --quick       without compression, for trying them
 `;
 const arches: Readonly<Record<string, Arch>> = { amd64: "x64", arm64: "arm64" };
@@ -22,7 +23,8 @@ const arches: Readonly<Record<string, Arch>> = { amd64: "x64", arm64: "arm64" };
 const { values } = parseArgs({
   options: {
     out: { type: "string", default: "dist" },
-    arch: { type: "string", default: "amd64,arm64" },
+    arch: { type: "string", default: process.arch === "arm64" ? "arm64" : "amd64" },
+    small: { type: "boolean", default: false },
     quick: { type: "boolean", default: false },
     help: { type: "boolean", default: false },
   },
@@ -52,7 +54,7 @@ execFileSync("npm", ["pack", "--pack-destination", out, "--loglevel=error"], {
 });
 for (const name of wanted) {
   const arch = arches[name] ?? "x64";
-  const compression = values.quick ? ["-Znone"] : ["-Zxz"];
+  const compression = values.quick ? ["-Znone"] : values.small ? ["-Zxz"] : ["-Zgzip", "-z6"];
   makeDebianPackage({ root, arch, version, date: dateOfSources(), compression, folder: out });
   await makeMachineBundle(root, arch, join(out, `aether-${version}-linux-${arch}.tar.gz`), values.quick ? 0 : 6);
 }

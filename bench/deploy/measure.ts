@@ -12,7 +12,8 @@ const batches = { full: [30, 35, 35], quick: [5, 5] } as const;
 
 export async function measureDeploy(stage: Stage): Promise<DeployData> {
   const { quick } = stage.options;
-  if (!hasHaproxy) throw new Error("haproxy is not on the PATH: .ci/run shows how to unpack it");
+  if (!hasHaproxy)
+    throw new Error("haproxy is not on the PATH: npm run test:tools unpacks it into ~/.cache/aether-proxy/usr/sbin");
   execFileSync("sh", ["-c", "command -v wrk || { echo 'wrk is not installed: apt install wrk' >&2; false; }"]);
   const onCluster = async <A>(measure: (site: Site) => Promise<A>): Promise<A> => {
     const site = stage.watch(new Site(25));

@@ -85,6 +85,8 @@ describe("backups pushed to a git server of a company", () => {
   });
 
   it("go on from what is there though fewer are kept here, without force", async () => {
+    await run("backup trigger");
+    expectExit(await run("backup push"), exit.done);
     const there = git("rev-parse", "main");
     for (let n = 3; n < 12; n++) {
       await run(`settings set app/x ${n}`);
@@ -100,6 +102,8 @@ describe("backups pushed to a git server of a company", () => {
   });
 
   it("are named by whoever destroys the cluster: they stay, and so does the secret that opens them", async () => {
+    await run("backup trigger");
+    expectExit(await run("backup push"), exit.done);
     const secret = readFileSync(join(operator.clusterFolder, "secret"), "utf8");
     expect((await run("cluster destroy --dry-run")).stderr).toBe("");
     await run("settings set app/late 1");

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import type { WorkloadShown } from "@aether/core/scheduler/shapes";
 import { Operator } from "../testing/operator.ts";
+import { copyWithScaledTimes } from "../testing/scaled-times.ts";
 
 const fixtures = join(import.meta.dirname, "../../../../fixtures");
 const patiently = { timeout: 120_000, interval: 250 };
@@ -15,6 +16,7 @@ const get = (url: string | null): Promise<string> =>
 it("kill -9 of a member moves its workload while a second terminal watches", { timeout: 300_000 }, async () => {
   const operator = new Operator("local", readFileSync(join(fixtures, "clusters/start.toml"), "utf8"));
   onTestFinished(() => operator.dispose(), 60_000);
+  operator.command = copyWithScaledTimes(join(operator.folder, "scaled"), 0.5);
   const hello = () => operator.json<WorkloadShown>("workload", "show", "hello");
   expect(await operator.bootstrap()).toMatchObject({ code: 0 });
   expect(await operator.run("run", join(fixtures, "workloads/hello.toml"))).toMatchObject({ code: 0 });

@@ -113,17 +113,17 @@ async function oneNewCertificate(host: string, ca: string, before = "none"): Pro
 describe("all entrances show one certificate", () => {
   const secure = (host: string, tls: Tls) => route(routingOf([sideOf("b", 10_000, b)], { routes: [{ host, path: "/", tls }] }));
 
-  it("of the cluster's authority", async () => {
+  it("that the cluster's own authority has signed", async () => {
     await secure("shop.test", "cluster");
     await oneNewCertificate("shop.test", await aether("tls ca"));
   });
 
-  it("for all names of a wildcard", async () => {
+  it("that covers all names of a wildcard", async () => {
     await secure("*.shop.test", "cluster");
     await oneNewCertificate("eu.shop.test", await aether("tls ca"));
   });
 
-  it("of one's own, and follow its secret", async () => {
+  it("that the operator gave as a secret, and the next when the secret changes", async () => {
     const [ca, file] = [await deriveCa("s".repeat(32), "own"), join(operator.folder, "own.pem")];
     await secure("own.test", { secret: "tls/own" });
     let serial = "none";
@@ -135,7 +135,7 @@ describe("all entrances show one certificate", () => {
     }
   });
 
-  it.skipIf(!hasPebble)("of an ACME server, and renew it", async () => {
+  it.skipIf(!hasPebble)("that an ACME server has issued, and renew it", async () => {
     const { directory, caFile, root } = await startPebble(operator.folder, entrances[0]?.settings.httpPort ?? 0);
     await secure("acme.test", "acme");
     await expect.poll(() => aether("tls list")).toContain("no ACME server is named");

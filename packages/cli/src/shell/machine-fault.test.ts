@@ -30,7 +30,7 @@ describe("what the computer refuses", () => {
     rmSync(folder, { recursive: true });
   });
 
-  it("is no name for a defect", () => {
+  it("does not include a defect of the program, such as a TypeError", () => {
     expect(machineFault(new TypeError("x is undefined"))).toBeNull();
     expect(machineFault(Object.assign(new Error("odd"), { code: "ERR_INVALID_ARG_TYPE" }))).toBeNull();
   });

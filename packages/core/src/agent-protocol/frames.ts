@@ -34,7 +34,7 @@ const succession = { clusterId: text, generation: count, origins: texts, signatu
 
 const ofAgent = {
   join: { secret: text, name: text, request: text },
-  hello: { level: count, version: text, boot: text },
+  hello: { level: count, version: text, boot: text, timeScale: anything },
   beat: { n: count, telemetry: anything, fault: optional(text) },
   receipts: { stamp: struct({ epoch, boot: text, sequence: count }), states: table },
   answer: { id: count, body: anything, fault: optional(text) },

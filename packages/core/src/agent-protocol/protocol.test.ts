@@ -75,6 +75,10 @@ it("an agent's work has ended before the leader's wait has, however the two cloc
   expect(lostMs).toBeGreaterThanOrEqual(leaseWaitMs);
 });
 
+it("the sources have the real times, on which released agents count", () => {
+  expect([leaseMs, stopMs, leaseWaitMs, lostMs]).toEqual([15_000, 10_000, 25_506, 30_000]);
+});
+
 it("the port for agents is 1000 away from the member's", () => {
   expect(["alpha:7400", "[::1]:64535", "10.0.0.1:65000"].map(agentAddressOf)).toEqual([
     "alpha:8400",

@@ -1,20 +1,27 @@
 /** The times of sessions, in milliseconds. Agents take `beatMs` and `leaseMs` from each confirmation. */
 
-export const beatMs = 5_000;
+/**
+ * Multiplies the times of leases and fences. It is no setting: a leader with a shorter wait than its agents' lease would let a singleton
+ * run twice. Only tests change it, in the text of a copy of the bundles, where a call stays and a literal would be inlined.
+ * Members and agents that disagree about it refuse each other.
+ */
+export const timeScale = Number.parseFloat("1");
+
+export const beatMs = 5_000 * timeScale;
 /** An agent whose heartbeat is not confirmed in this time dials another member. */
-export const confirmMs = 5_000;
+export const confirmMs = 5_000 * timeScale;
 /** Between two reports of a member to the leader. */
-export const relayMs = 1_000;
+export const relayMs = 1_000 * timeScale;
 
 /** How long an agent that needs no lease waits before it dials again, when so many lose their session with it. */
 export const giveWayMs = (sessions: number): number => Math.min(3_000, 2 * sessions);
 
 /** L, counted from sending the heartbeat. */
-export const leaseMs = 15_000;
+export const leaseMs = 15_000 * timeScale;
 /** K: how long an agent may take to end its singletons. */
-export const stopMs = 10_000;
+export const stopMs = 10_000 * timeScale;
 /** When the grace of a singleton ends at the latest. The rest of K is for killing. */
-export const killAfterMs = stopMs - 3_000;
+export const killAfterMs = stopMs - 3_000 * timeScale;
 /** ρ: how much faster or slower than real time a clock may run. */
 export const drift = 0.01;
 /** W: after so long on the leader's clock, the lease has run out and the work has ended on the slowest agent's. */
@@ -22,4 +29,4 @@ export const leaseWaitMs = Math.ceil(((leaseMs + stopMs) * (1 + drift)) / (1 - d
 
 export const suspectedMs = beatMs + confirmMs + 2 * relayMs;
 /** Not below {@link leaseWaitMs}: `lost` promises that there is no lease. */
-export const lostMs = 30_000;
+export const lostMs = 30_000 * timeScale;

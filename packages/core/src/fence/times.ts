@@ -1,10 +1,10 @@
 /** The times of fences, in milliseconds. */
-import { drift, leaseWaitMs } from "../agent-protocol/times.ts";
+import { drift, leaseWaitMs, timeScale } from "../agent-protocol/times.ts";
 
 /** Between the two readings that prove a switch off. */
-export const readingsApartMs = 5_000;
+export const readingsApartMs = 5_000 * timeScale;
 /** After the guard of a pool has let go. */
-export const stragglersMs = 60_000;
+export const stragglersMs = 60_000 * timeScale;
 
 export const retryMs = (rounds: number): number => Math.min(300_000, 5_000 * 2 ** rounds);
 

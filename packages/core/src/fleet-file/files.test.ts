@@ -152,7 +152,7 @@ describe("export", () => {
     for (const fleet of [fleetIn(example), nasty, fleetIn("")]) expect(fleetIn(exportFleet(fleet, format))).toEqual(fleet);
   });
 
-  /** Unpacked there by .ci/run. */
+  /** Unpacked there by `npm run test:tools`. */
   const nix = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "aether-nix/usr");
 
   it.skipIf(!existsSync(join(nix, "bin/nix-instantiate")))("as Nix is evaluated by Nix to the same", () => {

@@ -7,7 +7,7 @@ import {
   type Link,
   type MemberFrame,
 } from "@aether/core/agent-protocol/frames";
-import { beatMs as usualBeatMs, confirmMs } from "@aether/core/agent-protocol/times";
+import { beatMs as usualBeatMs, confirmMs, timeScale } from "@aether/core/agent-protocol/times";
 import type { AgentIdentity, AgentPorts } from "./ports.ts";
 
 export interface UplinkOwner {
@@ -122,7 +122,8 @@ export class Uplink {
         for (const other of this.#links) if (other !== link) other.close();
         [clusterId, this.#address, this.#links] = [id, address, [link]];
         this.#expect(confirmMs, "no view");
-        link.send(JSON.stringify({ t: "hello", level, version, boot } satisfies AgentFrame));
+        const scale = timeScale === 1 ? {} : { timeScale };
+        link.send(JSON.stringify({ t: "hello", level, version, boot, ...scale } satisfies AgentFrame));
       },
       onFrame: (text) => this.#receive(text, clusterId),
       onClose: (why) => {

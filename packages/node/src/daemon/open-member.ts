@@ -12,7 +12,7 @@ import { awaitRejoinCheck } from "../member/rejoin-check.ts";
 import { clusterRow, standingOf } from "../member/rows.ts";
 import { unappliedObstacle } from "../member/unapplied.ts";
 import { version } from "../process/version.ts";
-import { levelFeature } from "../transport/handshake.ts";
+import { levelFeature, timeScaleFeatures } from "../transport/handshake.ts";
 import { makePeerTransport, type PeerTransport } from "../transport/peer-transport.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import type { FolderFound } from "./folder.ts";
@@ -77,7 +77,13 @@ function makeTransport(d: Aetherd, store: EventStore, snapshots: SnapshotStore, 
   const { cluster, advertise: address } = d.configuration;
   return makePeerTransport({
     clusterId: cluster.id,
-    self: { id: member, incarnation: Date.now(), build: version, features: [levelFeature(featureLevel)], address },
+    self: {
+      id: member,
+      incarnation: Date.now(),
+      build: version,
+      features: [levelFeature(featureLevel), ...timeScaleFeatures],
+      address,
+    },
     tls: d.tls,
     snapshots,
     standing: (id, name) => standingOf(store.world, id, name),

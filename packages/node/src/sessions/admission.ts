@@ -1,6 +1,7 @@
 /** The first frame of a connection: who may join, who gets a session, and who only a new certificate. */
 import { agentLevelOldest } from "@aether/core/agent-protocol/endpoint";
 import { successionStatement, type Frame, type Link } from "@aether/core/agent-protocol/frames";
+import { timeScale } from "@aether/core/agent-protocol/times";
 import { JoinAgent } from "@aether/core/agent/commands";
 import type { AgentRow } from "@aether/core/agent/state";
 import { currentGeneration } from "@aether/core/generation/state";
@@ -63,6 +64,17 @@ export function levelRefusal({ level }: Frame<"hello">): Refusal | null {
     reason: "feature_level",
     message: `this agent reads level ${level}, and ${agentLevelOldest} is needed`,
     hint: "upgrade the agent",
+    retryMs,
+  };
+}
+
+/** The leader's wait covers the lease and the stop of only those agents that count as it does. */
+export function timeScaleRefusal({ timeScale: theirs = 1 }: Frame<"hello">): Refusal | null {
+  if (theirs === timeScale) return null;
+  return {
+    reason: "invalid",
+    message: "this agent and the cluster have different lease times: one of them is a build for tests",
+    hint: "run a released build on both",
     retryMs,
   };
 }

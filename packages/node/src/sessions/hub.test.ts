@@ -30,7 +30,7 @@ async function place(id: string, node: string, text = "v1", needs = 3): Promise<
 }
 
 /** A session in the box's name, on which the test speaks. */
-async function impersonate(certificate = box.certificate, greeting = hello) {
+async function impersonate(certificate = box.certificate, greeting: object = hello) {
   box.agent.stop();
   const line = connect(lab, certificate);
   await line.say(greeting);
@@ -133,6 +133,11 @@ describe("mixed versions", () => {
 
   it("an agent that is too old is told so", async () => {
     expect(kinds((await impersonate(box.certificate, { ...hello, level: 0 })).frames)).toEqual(["feature_level"]);
+  });
+
+  it("an agent with other lease times gets no session", async () => {
+    const { frames } = await impersonate(box.certificate, { ...hello, timeScale: 0.5 });
+    expect(frames).toMatchObject([{ t: "refused", message: expect.stringContaining("different lease times") }]);
   });
 });
 

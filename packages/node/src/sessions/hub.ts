@@ -13,7 +13,7 @@ import { agents } from "@aether/core/agent/state";
 import { theCluster } from "@aether/core/cluster/state";
 import { currentGeneration, generationId, generations } from "@aether/core/generation/state";
 import type { Epoch } from "@aether/core/kernel/view";
-import { isOutdated, join, levelRefusal, noGeneration, renew, rowRefusal } from "./admission.ts";
+import { isOutdated, join, levelRefusal, noGeneration, renew, rowRefusal, timeScaleRefusal } from "./admission.ts";
 import { Broadcast } from "./broadcast.ts";
 import { certificateDays, deadlineMs, type AgentCertificate, type SessionPorts } from "./ports.ts";
 import { Questions } from "./questions.ts";
@@ -134,7 +134,8 @@ export class Hub {
     const barrier = await p.gateway.barrier(deadlineMs);
     if (typeof barrier !== "number") return refuse(link, { ...barrier, hint: "" });
     if (!this.#connections.has(connection)) return;
-    const refusal = rowRefusal(p.store.world.get(agents, certificate.name)?.row, certificate) ?? levelRefusal(hello);
+    const refusal =
+      rowRefusal(p.store.world.get(agents, certificate.name)?.row, certificate) ?? levelRefusal(hello) ?? timeScaleRefusal(hello);
     if (refusal !== null && refusal.reason !== "left")
       p.onRefused(`connect: ${refusal.reason}`, `agent:${certificate.name}`, address);
     if (refusal !== null) return refuse(link, refusal);

@@ -1,4 +1,4 @@
-/** Processes with another wall clock, by Debian's libfaketime; `.ci/run` installs it. */
+/** Processes with another wall clock, by Debian's libfaketime; `npm run test:tools` installs it. */
 import { existsSync } from "node:fs";
 
 const library = "/usr/$LIB/faketime/libfaketimeMT.so.1";

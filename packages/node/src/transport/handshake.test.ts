@@ -101,3 +101,9 @@ it("a peer is refused from one feature level below the cluster's", () => {
   const verdicts = [2, 3, 4].map((level) => judgeHello(judge, { ...hello, features: [levelFeature(level)] }, "n1", null));
   expect(verdicts).toEqual(["tooOld", null, null]);
 });
+
+it("a member with other lease times is refused", () => {
+  const incarnations = { admit: () => true } as unknown as Incarnations;
+  const judge: HelloJudge = { cluster: hello.cluster, self: 2, standing: () => "welcome", incarnations };
+  expect(judgeHello(judge, { ...hello, features: ["time-scale:0.5"] }, "n1", null)).toBe("otherTimeScale");
+});

@@ -2,6 +2,7 @@
  * The first message on every connection between members, both ways: who I am, whom I mean, and which incarnation of mine this
  * is. A member that hears something it does not like closes with a code that says what.
  */
+import { timeScale } from "@aether/core/agent-protocol/times";
 import { parseAddress } from "@aether/core/kernel/address";
 import type { NodeId } from "@aether/raft/types";
 
@@ -33,6 +34,7 @@ export const closeCodes = {
   replaced: 4007,
   tooMany: 4008,
   tooOld: 4009,
+  otherTimeScale: 4010,
 } as const;
 export type CloseReason = keyof typeof closeCodes;
 
@@ -87,6 +89,11 @@ export const levelFeature = (level: number): string => `level:${level}`;
 const levelOf = ({ features }: Hello): number =>
   Math.max(1, ...features.map((one) => Number(/^level:(\d+)$/.exec(one)?.[1] ?? 1)));
 
+/** Only a build for tests names its scale of lease times. Any member may lead next, so all must wait as long. */
+export const timeScaleFeatures: readonly string[] = timeScale === 1 ? [] : [`time-scale:${timeScale}`];
+const hasSameTimeScale = ({ features }: Hello): boolean =>
+  features.find((one) => one.startsWith("time-scale:")) === timeScaleFeatures[0];
+
 /** Null when the greeting is fine. `expected` is the id that was dialled, null for whoever dialled us. */
 export function judgeHello(j: HelloJudge, hello: Hello, name: string, expected: NodeId | null): CloseReason | null {
   if (hello.cluster !== j.cluster) return "wrongCluster";
@@ -95,6 +102,7 @@ export function judgeHello(j: HelloJudge, hello: Hello, name: string, expected: 
   const standing = j.standing(hello.from, name);
   if (standing !== "welcome") return standing;
   if (levelOf(hello) < (j.level?.() ?? 1)) return "tooOld";
+  if (!hasSameTimeScale(hello)) return "otherTimeScale";
   return j.incarnations.admit(hello.from, hello.incarnation) ? null : "olderIncarnation";
 }
 

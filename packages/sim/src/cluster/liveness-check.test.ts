@@ -74,7 +74,7 @@ describe("what a voter knows to be committed", () => {
     const { looks, hears, leads } = member("follower");
     hears(2, 5, { t: "voteResp", granted: false, commit: { index: 9, term: 5 } });
     leads();
-    looks(manyLooks);
+    expect(() => looks(manyLooks)).not.toThrow();
   });
 
   it("is learned by who asked it, if it is in its log", () => {
@@ -108,14 +108,14 @@ describe("a follower that is heard", () => {
     const { status, looks, hears } = member("leader");
     hears(2, 5, heard);
     status.progress.set(2, { state: "replicate", match: 9, next: 10 });
-    looks(manyLooks);
+    expect(() => looks(manyLooks)).not.toThrow();
     for (const lacking of [
       { state: "snapshot", match: 7, next: 8 },
       { state: "probe", match: 0, next: 1 },
     ]) {
       status.progress.set(2, lacking);
       hears(2, 5, heard);
-      looks(manyLooks);
+      expect(() => looks(manyLooks)).not.toThrow();
     }
   });
 });
@@ -134,7 +134,7 @@ describe("who leads no more", () => {
     const callOf = (by: Process): OpenCall => ({ by, since: 0, type: "SetSetting", direct: true });
     gone.looks(1);
     gone.process.die();
-    gone.looks(400, [callOf(gone.process)]);
-    leader.looks(400, [callOf(leader.process)]);
+    expect(() => gone.looks(400, [callOf(gone.process)])).not.toThrow();
+    expect(() => leader.looks(400, [callOf(leader.process)])).not.toThrow();
   });
 });

@@ -7,7 +7,7 @@ import { Soak } from "./soak.ts";
 const slice = { from: 20_001, runs: 120 };
 const crowdedMs = 1_200_000;
 
-it("simulation runs are sound: the slice of `npm test`", { timeout: crowdedMs }, async () => {
+it("simulation runs are sound: a slice of the soak", { timeout: crowdedMs }, async () => {
   const soak = new Soak({ ...slice, cores: Math.min(4, availableParallelism()), minutes: crowdedMs / 60_000, keepGoing: true });
   await soak.run();
   const broken = soak.broken.map(({ seed, message }) => `${message}\nlive it again: ${commandFor({ seed })}`);

@@ -179,14 +179,21 @@ describe("a push to a folder", { timeout: 60_000 }, () => {
     expect(await push(repository, remote, soon)).toMatchObject({ ok: true, pushed: head });
     expect(readFileSync(told, "utf8")).toBe(`${branch} ${nothing} ${head}\n${nothing} ${head} ${branch}\n`);
     expect(fsck(dir)).toBe("");
-    // elsewhere, and another user's
+    // elsewhere
     await more(repository, 2, 1);
     const elsewhere = folder();
     hook(elsewhere, "pre-receive", "exit 1");
     git(dir, "config", "core.hooksPath", join(elsewhere, "hooks"));
     expect(await push(repository, remote, soon)).toMatchObject({ ok: false, why: expect.stringContaining("declined") });
-    if (process.getuid?.() !== 0) return;
-    chownSync(join(elsewhere, "hooks/pre-receive"), 12_345, 12_345);
+  });
+
+  it.skipIf(process.getuid?.() !== 0)("runs no hook that belongs to another user (skipped without root)", async () => {
+    const repository = await backups(1);
+    const dir = join(folder(), "remote.git");
+    execFileSync("git", ["init", "--quiet", "--bare", "--initial-branch=main", dir], { env: environment });
+    const remote = { url: dir, credentials: null };
+    hook(dir, "pre-receive", "exit 0");
+    chownSync(join(dir, "hooks/pre-receive"), 12_345, 12_345);
     expect(await push(repository, remote, soon)).toMatchObject({ ok: false, why: expect.stringContaining("another user") });
   });
 

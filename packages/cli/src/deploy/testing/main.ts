@@ -3,7 +3,8 @@ import { chromiumPath, openBrowser } from "./browser.ts";
 import { hasHaproxy, Site } from "./site.ts";
 import { faultsIn, forms, runTrial } from "./trial.ts";
 
-if (!hasHaproxy || chromiumPath === undefined) throw new Error("haproxy and chromium must be on the PATH: .ci/run shows how");
+if (!hasHaproxy || chromiumPath === undefined)
+  throw new Error("haproxy and chromium must be on the PATH: see docs/internals/testing.md");
 
 const say = (text: string) => void process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`);
 const [site, browser] = [new Site(100), await openBrowser()];

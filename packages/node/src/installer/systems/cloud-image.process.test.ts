@@ -107,7 +107,7 @@ describe.skipIf(!hasDiskTools || !has("qemu-img"))("a cloud-init image", () => {
   });
 });
 
-/** .ci/run unpacks Debian's cloud-init and netplan there. */
+/** `npm run test:tools` unpacks Debian's cloud-init and netplan there. */
 const validators = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "aether-cloud-init");
 
 const checkSeeds = `

@@ -1,4 +1,4 @@
-/** BIND and Consul on loopback, for tests. .ci/run puts them where this looks. */
+/** BIND and Consul on loopback, for tests. `npm run test:tools` puts them where this looks. */
 import { execFile, spawn } from "node:child_process";
 import { randomBytes, randomUUID } from "node:crypto";
 import { once } from "node:events";

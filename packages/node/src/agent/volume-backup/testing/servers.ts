@@ -1,4 +1,4 @@
-/** Real servers for restic on loopback: OpenSSH's sshd, and rclone as an S3 server. .ci/run puts them on the PATH. */
+/** Real servers for restic on loopback: OpenSSH's sshd, and rclone as an S3 server. `npm run test:tools` gets them. */
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";

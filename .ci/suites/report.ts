@@ -1,0 +1,64 @@
+/** The end of a run: what failed, what was skipped, what was left, and how to get each of them. */
+import type { Job } from "./jobs.ts";
+import type { PartResult } from "./run-job.ts";
+import { acceptedSkips } from "./skips.ts";
+import type { Suite } from "./table.ts";
+
+export interface SuiteRun {
+  readonly suite: Suite;
+  /** The hash of its subject when the run began. */
+  readonly subject: string;
+  /** Empty if it is not due. */
+  readonly jobs: readonly Job[];
+  /** Files that are left out, each with the program that it lacks. */
+  readonly lacking: ReadonlyMap<string, string>;
+}
+
+export const listUnacceptedSkips = ({ skipped }: PartResult): readonly string[] =>
+  skipped.filter((title) => !Object.keys(acceptedSkips).some((accepted) => title.includes(accepted)));
+
+/** Time that ran out is no failure. A skip is one in `test:all` alone. */
+export function formatSummary(mode: string, runs: readonly SuiteRun[], results: ReadonlyMap<string, PartResult>) {
+  const failed = [...results].filter(([, { passed }]) => !passed).map(([part]) => part);
+  const skipped = [
+    ...runs.flatMap(({ lacking }) => [...lacking].map(([file, program]) => `${file}: needs ${program}`)),
+    ...[...results].flatMap(([part, result]) => {
+      const titles = listUnacceptedSkips(result);
+      return titles.length === 0 ? [] : [`${part}: ${titles[0]}${titles.length > 1 ? `, and ${titles.length - 1} more` : ""}`];
+    }),
+  ];
+  const left = runs.flatMap(({ suite, jobs }) => {
+    const parts = jobs.flatMap((job) => job.parts);
+    const open = parts.filter((part) => !results.has(part));
+    return open.length === 0 ? [] : [`${suite.name}: ${open.length} of ${parts.length} files`];
+  });
+  const notDue = runs.filter(({ suite, jobs }) => suite.when !== "first" && jobs.length === 0).map(({ suite }) => suite);
+  const sections: readonly (readonly [string, readonly string[]])[] = [
+    [
+      "Other suites, not run. `npm run test:all -- SUITE` runs one",
+      mode === "quick" ? notDue.map(({ name, about }) => `${name.padEnd(13)}${about}`) : [],
+    ],
+    [
+      "Not run, because their subjects have not changed since they passed",
+      mode === "changed" ? notDue.map(({ name }) => name) : [],
+    ],
+    [
+      mode === "all"
+        ? "Skipped, and not among the accepted skips of .ci/suites/skips.ts. As root, `npm run test:tools` installs what tests need"
+        : "Skipped. As root, `npm run test:tools` installs what tests need, and `npm run test:all` skips nothing",
+      skipped,
+    ],
+    [
+      mode === "all"
+        ? "Left. `npm run test:all -- --resume` goes on"
+        : "Left for lack of time. `npm run test:all -- SUITE` runs one",
+      left,
+    ],
+    ["Failed. `npm run test:all -- NAME` runs one again", failed],
+  ];
+  const text = sections
+    .filter(([, lines]) => lines.length > 0)
+    .map(([heading, lines]) => `${heading}:\n${lines.map((line) => `  ${line}\n`).join("")}`)
+    .join("\n");
+  return { text, hasFailed: failed.length > 0 || (mode === "all" && skipped.length > 0) };
+}

@@ -1,0 +1,165 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { makeJobs, type Job } from "./jobs.ts";
+import { formatSummary } from "./report.ts";
+import { judgeParts, type PartResult } from "./run-job.ts";
+import { runSchedule } from "./schedule.ts";
+import { programsNeeded } from "./skips.ts";
+import { suites, type Suite } from "./table.ts";
+import { findOwners, hashSubject, isTest, isWithin, listFiles, listTests, root } from "./tree.ts";
+
+const suite: Suite = { name: "one", about: "", process: ["a"], covers: ["a", ".ci"] };
+const job = (name: string, seconds: number, more: Partial<Job> = {}): Job => ({
+  suite: "one",
+  name,
+  kind: "process",
+  parts: [name],
+  cost: 1,
+  seconds,
+  ...more,
+});
+
+describe("the table of suites", () => {
+  const files = listFiles();
+
+  it("gives every test file to exactly one suite, also one that nobody has listed", () => {
+    const tests = [...files.filter(isTest), "packages/new/src/a.test.ts", "packages/new/src/a.process.test.ts"];
+    expect(tests.filter((file) => findOwners(file).length !== 1)).toEqual([]);
+  });
+
+  it("names only paths that exist, and no suite without tests", () => {
+    const paths = suites.flatMap(({ unit = [], process = [], covers }) => [...unit, ...process, ...covers]);
+    const named = new Set([...paths, ...Object.values(programsNeeded).flat()]);
+    expect([...named].filter((path) => !files.some((file) => isWithin(file, path)))).toEqual([]);
+    expect(suites.filter((one) => listTests(one, files).length === 0)).toEqual([]);
+  });
+});
+
+it("a subject changes with what the suite covers and with its own tests, and with nothing else", () => {
+  const top = mkdtempSync(join(tmpdir(), "aether-subject-"));
+  onTestFinished(() => rmSync(top, { recursive: true }));
+  writeFileSync(join(top, ".gitignore"), "dist/\n");
+  const hash = (): string => hashSubject(suite, listFiles(top), top, [suite]);
+  const changesIt = (file: string): boolean => {
+    const before = hash();
+    mkdirSync(dirname(join(top, file)), { recursive: true });
+    writeFileSync(join(top, file), before);
+    return hash() !== before;
+  };
+  const others = ["ab/x.ts", "a/dist/x.js", "a/x.test.ts", ".ci/suites/record.json"];
+  expect(["a/x.ts", "a/x.ts", "a/x.process.test.ts", ...others].filter(changesIt)).toEqual([
+    "a/x.ts",
+    "a/x.ts",
+    "a/x.process.test.ts",
+  ]);
+});
+
+it("unit tests run in batches, process tests one by one, the longest first and after their image", () => {
+  const seconds = { "a.test.ts": 50, "b.test.ts": 30, "c.test.ts": 20, "d.process.test.ts": 100 };
+  const jobs = makeJobs({ ...suite, image: "guest" }, Object.keys(seconds), seconds, false);
+  expect(jobs.map(({ parts, after }) => [parts, after])).toEqual([
+    [[], undefined],
+    [["d.process.test.ts"], "guest"],
+    [["a.test.ts", "b.test.ts"], "guest"],
+    [["c.test.ts"], "guest"],
+  ]);
+});
+
+describe("the schedule", () => {
+  /** On a clock of its own, and a computer that takes `slowness` times as long. The first group is required. */
+  async function listStarts(
+    groups: readonly (readonly Job[])[],
+    workers: number,
+    limit = Infinity,
+    slowness = 1,
+  ): Promise<string[]> {
+    const starts: string[] = [];
+    const ratios: number[] = [];
+    const running: { at: number; end: () => void }[] = [];
+    let [now, isDone] = [0, false];
+    void runSchedule({
+      groups: groups.map((jobs, at) => ({ jobs, isRequired: at === 0 })),
+      workers,
+      secondsLeft: () => limit - now,
+      ratios: () => ratios,
+      run: ({ name, seconds }) => {
+        starts.push(`${name}@${now}`);
+        return new Promise((end) => running.push({ at: now + seconds * slowness, end }));
+      },
+    }).then(() => (isDone = true));
+    while (!isDone) {
+      const first = running.sort((a, b) => a.at - b.at).shift();
+      now = first?.at ?? now;
+      ratios.push(slowness);
+      first?.end();
+      await new Promise(setImmediate);
+    }
+    return starts;
+  }
+
+  it("starts as many jobs as their costs allow, and nothing beside one that runs alone", async () => {
+    const jobs = [
+      job("a", 10, { cost: 1.5 }),
+      job("b", 20, { cost: 0.5 }),
+      job("c", 5),
+      job("d", 5, { cost: Infinity }),
+      job("e", 1),
+    ];
+    expect(await listStarts([jobs], 2)).toEqual(["a@0", "b@0", "c@10", "d@20", "e@25"]);
+  });
+
+  it("runs other jobs while one waits for its image", async () => {
+    const groups = [[job("image", 10), job("a", 5, { after: "image" })], [job("b", 30)]];
+    expect(await listStarts(groups, 2)).toEqual(["image@0", "b@0", "a@10"]);
+  });
+
+  it("leaves a suite that does not fit, and takes a later one that does", async () => {
+    const groups = [[job("a", 10)], [job("b", 50), job("c", 50)], [job("d", 80)]];
+    expect(await listStarts(groups, 1, 100)).toEqual(["a@0", "d@10"]);
+  });
+
+  it("leaves more on a computer that has proved slow, but begins what is required", async () => {
+    const groups = [[job("a", 10)], [job("b", 80)], [job("c", 30)]];
+    expect(await listStarts(groups, 1, 100, 2)).toEqual(["a@0", "c@20"]);
+    expect(await listStarts(groups, 1, 5)).toEqual(["a@0"]);
+  });
+});
+
+describe("the verdict", () => {
+  const judge = (succeeded: boolean, statuses: Readonly<Record<string, string>>): boolean[] => {
+    const files = Object.entries(statuses).map(([name, status]) => ({
+      name: join(root, name),
+      status,
+      startTime: 0,
+      endTime: 1,
+      assertionResults: [],
+    }));
+    return [...judgeParts(job("", 1, { parts: ["a", "b"] }), succeeded, files, 1).values()].map(({ passed }) => passed);
+  };
+  const summarize = (mode: string, result?: Partial<PartResult>) =>
+    formatSummary(
+      mode,
+      [{ suite, subject: "", jobs: [job("a", 1)], lacking: new Map() }],
+      new Map(result === undefined ? [] : [["a", { passed: true, seconds: 1, skipped: [], ...result }]]),
+    );
+
+  it("fails a file that failed or did not run, and all files of a vitest that failed outside them", () => {
+    expect(judge(false, { a: "passed", b: "failed" })).toEqual([true, false]);
+    expect(judge(true, { a: "passed" })).toEqual([true, false]);
+    expect(judge(false, { a: "passed", b: "passed" })).toEqual([false, false]);
+    expect(summarize("changed", { passed: false }).hasFailed).toBe(true);
+  });
+
+  it("names a skip everywhere, and fails on it in test:all unless it is accepted", () => {
+    const skipped = ["needs QEMU"];
+    expect(summarize("quick", { skipped })).toEqual({ hasFailed: false, text: expect.stringContaining("a: needs QEMU") });
+    expect(summarize("all", { skipped }).hasFailed).toBe(true);
+    expect(summarize("all", { skipped: ["on the real aws (AETHER_SMOKE=yes and its credentials)"] }).hasFailed).toBe(false);
+  });
+
+  it("names what there was no time for, and does not fail for it", () => {
+    expect(summarize("changed")).toEqual({ hasFailed: false, text: expect.stringContaining("one: 1 of 1 files") });
+  });
+});

@@ -1,0 +1,92 @@
+/** The programs that tests need besides Node. `npm run test:tools` installs them; a test whose program is missing is skipped. */
+
+export interface Tool {
+  /** What is not tested without it. */
+  readonly for: string;
+  /** Debian packages that are installed with what they recommend. */
+  readonly apt?: readonly string[];
+  /** Debian packages that are installed without. */
+  readonly bare?: readonly string[];
+  /** Debian packages that are only unpacked into `folder`: installed, they would start a server or configure this computer. */
+  readonly unpack?: readonly string[];
+  /** Whether the packages that the unpacked ones depend on are installed. */
+  readonly withDependencies?: true;
+  /** A package of conda-forge, where Debian has none that is new enough. It gets `folder` as its environment. */
+  readonly conda?: string;
+  /** In ~/.cache. */
+  readonly folder?: string;
+  /** Folders in `folder` that are put on the PATH. */
+  readonly path?: readonly string[];
+}
+
+export const tools: readonly Tool[] = [
+  { for: "certificates, access files and backups, against other implementations", apt: ["openssl", "curl", "git"] },
+  { for: "wrong clocks", apt: ["faketime"] },
+  { for: "the Debian package", apt: ["dpkg"] },
+  { for: "the scripts that cloud machines boot with", bare: ["shellcheck"] },
+  { for: "completions", apt: ["zsh"] },
+  { for: "the dashboard and the deploy trial", apt: ["chromium"] },
+  { for: "clusters on hosts, and addresses in the kernel", apt: ["openssh-client", "mmdebstrap", "iproute2", "nftables"] },
+  { for: "virtual machines and the Debian guest", apt: ["qemu-system-x86", "qemu-utils", "busybox-static", "e2fsprogs"] },
+  { for: "seeds of virtual machines, and LLDP", apt: ["libarchive-tools", "socat"] },
+  { for: "folders shared with virtual machines", apt: ["virtiofsd"] },
+  { for: "the installer and the lab", apt: ["mtools", "xorriso", "ovmf", "fdisk", "dosfstools"] },
+  { for: "inventories", apt: ["ansible-core"] },
+  { for: "the fake BMC", apt: ["redfishtool"] },
+  { for: "the fakes of Hetzner and AWS", apt: ["hcloud-cli", "awscli"] },
+  { for: "alerts by mail", bare: ["python3-aiosmtpd"] },
+  { for: "the ONNX interpreter, against ONNX's own tests", bare: ["python3-onnx"] },
+  { for: "a database on a volume", bare: ["postgresql"] },
+  {
+    for: "the journey and the operator's guide",
+    apt: ["default-jdk-headless", "gunicorn"],
+    bare: ["python3-flask", "python3-psycopg2", "python3-redis", "nginx", "redis-server"],
+  },
+  { for: "backups of volumes", apt: ["restic"] },
+  { for: "backups by SFTP", bare: ["libwrap0"], unpack: ["openssh-server"], folder: "aether-sshd", path: ["usr/sbin"] },
+  { for: "backups to S3", conda: "rclone", folder: "aether-rclone", path: ["bin"] },
+  { for: "image tags and containers", unpack: ["docker-registry"], folder: "aether-registry", path: ["usr/bin"] },
+  {
+    for: "ports between containers' networks",
+    unpack: ["netavark", "iptables", "libip4tc2", "libip6tc2", "libxtables12", "libnetfilter-conntrack3", "libnfnetlink0"],
+    folder: "aether-netavark",
+  },
+  { for: "IPMI", unpack: ["ipmitool", "openipmi"], withDependencies: true, folder: "aether-ipmi", path: ["usr/bin"] },
+  { for: "DNS", apt: ["bind9-dnsutils"], unpack: ["bind9"], withDependencies: true, folder: "aether-bind9" },
+  { for: "feeds of Consul", conda: "consul", folder: "aether-consul" },
+  {
+    for: "HAProxy, virtual addresses, ACME and HTTPS_PROXY",
+    unpack: ["haproxy", "keepalived", "pebble", "tinyproxy-bin"],
+    withDependencies: true,
+    folder: "aether-proxy",
+    path: ["usr/sbin", "usr/bin"],
+  },
+  { for: "gRPC through an entrance", conda: "grpcurl", folder: "aether-grpc", path: ["bin"] },
+  { for: "fleet files as Nix", unpack: ["nix-bin"], withDependencies: true, folder: "aether-nix" },
+  { for: "Vault", bare: ["python3-hvac"], conda: "vault", folder: "aether-vault", path: ["bin"] },
+  { for: "metrics and their rules", unpack: ["prometheus"], folder: "aether-prometheus", path: ["usr/bin"] },
+  { for: "OTLP", conda: "opentelemetry-proto", folder: "aether-otlp" },
+  {
+    for: "seeds of machines, against cloud-init and netplan",
+    bare: [
+      "python3-configobj",
+      "python3-jinja2",
+      "python3-jsonpatch",
+      "python3-jsonschema",
+      "python3-requests",
+      "python3-yaml",
+      "libglib2.0-0",
+    ],
+    unpack: ["cloud-init", "libnetplan0", "netplan.io"],
+    folder: "aether-cloud-init",
+  },
+];
+
+/** These packages are not needed where their program has come another way. Before Debian 13, virtiofsd is part of QEMU. */
+export const programs: Readonly<Record<string, string>> = {
+  "ansible-core": "ansible-inventory",
+  awscli: "aws",
+  chromium: "chromium",
+  "default-jdk-headless": "javac",
+  virtiofsd: "/usr/lib/qemu/virtiofsd",
+};
