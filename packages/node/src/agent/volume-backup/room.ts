@@ -25,7 +25,12 @@ export async function whileRoomLasts(
       full.abort(new Error(`it would leave less than ${bytesText(reserveBytes)} free on the volume's disk; ${advice}`));
   }
   async function watch(): Promise<void> {
-    while (await sleep(lookMs, true, { signal: done.signal }).catch(() => false)) await look();
+    for (let pauseMs = lookMs; await sleep(pauseMs, true, { signal: done.signal }).catch(() => false);) {
+      const began = performance.now();
+      await look();
+      // LVM's and ZFS's commands are slow on a busy node, and must not take the copy's time.
+      pauseMs = Math.max(lookMs, 4 * (performance.now() - began));
+    }
   }
   await look();
   full.signal.throwIfAborted();
