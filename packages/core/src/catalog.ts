@@ -38,6 +38,7 @@ export const eventCatalog: ReadonlyMap<string, { readonly noun: string; readonly
   ["BackupPushed", { noun: "backup", times: [] }],
   ["BackupPushedAs", { noun: "backup", times: [] }],
   ["BackupPushFailed", { noun: "backup", times: [] }],
+  ["BackupArtifactsChecked", { noun: "backup", times: [] }],
   ["BackupDrillRecorded", { noun: "backup", times: [] }],
   ["InstanceWanted", { noun: "instance", times: [] }],
   ["InstanceAdopted", { noun: "instance", times: [] }],

@@ -99,6 +99,12 @@ const stories: readonly (readonly [
   ["backup-failing:prod critical", "aether backup trigger", [sample("BackupFailed")], sample("BackupRecorded")],
   ["backup-not-pushed:prod warning", "aether backup push", [sample("BackupPushFailed")], sample("BackupPushed")],
   [
+    "artifact-not-at-remote:prod warning",
+    "aether artifact list",
+    [sample("BackupArtifactsChecked")],
+    sample("BackupArtifactsChecked", { why: "" }),
+  ],
+  [
     "drill-failed:prod warning",
     "aether backup drill",
     [sample("BackupDrillRecorded", { sound: false })],

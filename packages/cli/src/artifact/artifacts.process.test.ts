@@ -207,8 +207,12 @@ it("a remote that refuses artifacts still gets backups, and the artifacts when i
   await aether("backup push");
   const atRemote = async () => (await operator.json<{ remote: unknown }>("artifact", "show", "my-service")).remote;
   await expect.poll(atRemote, patiently).toEqual({ state: "missing", why: expect.stringContaining("branches-only") });
+  await aether("alerts rule set artifact-not-at-remote --for 0s");
+  const alerts = async () => (await operator.run("alerts", "list", "-o", "json")).stdout;
+  await expect.poll(alerts, patiently).toMatch(/would lack artifacts: .*branches-only/);
   rmSync(hook);
   await expect.poll(atRemote, { ...patiently, interval: 1_000 }).toEqual({ state: "held" });
+  await expect.poll(alerts, { ...patiently, interval: 1_000 }).not.toContain("would lack artifacts");
 });
 
 it("a new cluster from that remote has the bytes", async () => {

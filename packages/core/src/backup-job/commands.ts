@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../kernel/define.ts";
 import { ClusterName, text } from "../kernel/fields.ts";
-import { CommitId, drill, failed, pushed, pushFailed, recorded } from "./events.ts";
+import { artifactCopies, CommitId, drill, failed, pushed, pushFailed, recorded } from "./events.ts";
 
 const member = { roles: ["member"], id: ClusterName } as const;
 
@@ -22,4 +22,5 @@ export const RecordPush = defineCommand({
   fields: { ...pushed, as: Schema.optionalKey(CommitId) },
 });
 export const FailPush = defineCommand({ ...member, type: "FailPush", fields: pushFailed });
+export const RecordArtifactCopies = defineCommand({ ...member, type: "RecordArtifactCopies", fields: artifactCopies });
 export const RecordDrill = defineCommand({ roles: ["operator"], id: ClusterName, type: "RecordDrill", fields: drill });

@@ -39,6 +39,20 @@ export const backupConditions: readonly Condition<BackupRow>[] = [
     },
   },
   {
+    name: "artifact-not-at-remote",
+    about: "the bytes of artifacts do not reach the backups' remote",
+    severity: "warning",
+    forMs: 900_000,
+    check: ({ artifactsFault }) =>
+      artifactsFault === undefined
+        ? null
+        : {
+            summary: `a cluster made from the remote would lack artifacts: ${artifactsFault}`,
+            next: { when: "mend the remote, or delete the artifact; see", command: "aether artifact list" },
+            needsPerson: true,
+          },
+  },
+  {
     name: "drill-failed",
     about: "the last drill could not restore a backup",
     severity: "warning",

@@ -75,6 +75,9 @@ export function decideDrill(world: World, command: typeof commands.RecordDrill.T
 export const backupRules = [
   commands.RequestBackup.decidedBy(decideRequest),
   commands.RecordBackup.decidedBy(decideRecord),
+  commands.RecordArtifactCopies.decidedBy(
+    (world, { id, why }) => elsewhere(world, id) ?? { events: [events.BackupArtifactsChecked.of(id, { why })] },
+  ),
   commands.FailBackup.decidedBy(decideFail),
   commands.RecordPush.decidedBy(decidePushed),
   commands.FailPush.decidedBy(decidePushFailed),

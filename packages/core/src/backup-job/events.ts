@@ -53,6 +53,10 @@ export const pushFailed = {
 /** Recorded once for each new reason; it is tried on. */
 export const BackupPushFailed = defineEvent({ type: "BackupPushFailed", v: 1, level: 1, fields: pushFailed });
 
+export const artifactCopies = { why: diagnostic(whyCharsMax) } as const;
+/** Copies of artifacts to the remote have begun to fail, or with "" have ceased to. */
+export const BackupArtifactsChecked = defineEvent({ type: "BackupArtifactsChecked", v: 1, level: 6, fields: artifactCopies });
+
 export const drill = {
   commit: CommitId,
   /** The restored world wants the same, byte for byte, as the commit's manifest says. */
@@ -76,6 +80,7 @@ export const backupEvents = [
   BackupPushed,
   BackupPushedAs,
   BackupPushFailed,
+  BackupArtifactsChecked,
   BackupDrillRecorded,
 ];
 export type BackupEvent = EventOf<(typeof backupEvents)[number]>;

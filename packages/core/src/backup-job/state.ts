@@ -68,6 +68,8 @@ export interface BackupRow {
   /** Since the last push that was taken. */
   readonly pushFailed: PushFailure | null;
   readonly drill: DrillResult | null;
+  /** Why the remote lacks an artifact's bytes. Level 6. */
+  readonly artifactsFault?: string;
 }
 
 export const backups: Table<BackupRow> = { name: "backup" };
@@ -99,6 +101,10 @@ export function evolveBackup(before: BackupRow | undefined, event: BackupEvent, 
       return { ...row, pushed: happened(event), pushFailed: null };
     case "BackupPushFailed":
       return { ...row, pushFailed: happened(event) };
+    case "BackupArtifactsChecked": {
+      const { artifactsFault: _fault, ...rest } = row;
+      return event.why === "" ? rest : { ...rest, artifactsFault: event.why };
+    }
     case "BackupDrillRecorded":
       return { ...row, drill: happened(event) };
     default:

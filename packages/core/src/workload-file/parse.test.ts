@@ -83,6 +83,11 @@ describe("a workload file", () => {
     expect(parse(sleeper + text)).toMatchObject({ ok: { warnings: expected.map((words) => expect.stringMatching(words)) } });
   });
 
+  it("warns that a secret in a machine's user data reaches its disk", () => {
+    const machine = `kind = "vm"\nimage = "sha256:${"ab".repeat(32)}"\ncloud_init.user_data = "\${secrets:db}"`;
+    expect(parse(machine)).toMatchObject({ ok: { warnings: [expect.stringMatching(/secret, to the machine's disk/)] } });
+  });
+
   it.each([
     ["./web", "file"],
     ["web.tar", "file"],

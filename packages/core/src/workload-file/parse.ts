@@ -58,6 +58,8 @@ export function parseWorkloadFile(text: string, around: Surroundings, defaultNam
 export function readWorkloadTree(tree: Record<string, unknown>, around: Surroundings, defaultName: string) {
   const { reader, file } = readWithReferences(tree, around);
   const warnings = [...reader.notes, ...slippedKeyWarnings(file)];
+  if (file.cloud_init?.user_data?.replaceAll("$${", "").includes("${secrets:") === true)
+    warnings.push("cloud-init copies user_data, and its secret, to the machine's disk; environment and files stay in memory");
   const workload: ParsedWorkload = { name: file.name ?? defaultName, file, sources: sourcesOf(file, around), warnings };
   checkFile(workload, around, reader);
   checkSpec(workload, reader);

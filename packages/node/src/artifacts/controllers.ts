@@ -1,7 +1,13 @@
 /** What members do about artifacts by themselves: fetch, verify, collect, and copy to the backups' remote. */
 import { heldMs } from "@aether/core/artifact/decide";
+import { shortDigest } from "@aether/core/artifact/names";
 import { artifacts, usersOf } from "@aether/core/artifact/state";
+import { RecordArtifactCopies } from "@aether/core/backup-job/commands";
+import { whyCharsMax } from "@aether/core/backup-job/events";
 import { backups, backupsOf } from "@aether/core/backup-job/state";
+import { theCluster } from "@aether/core/cluster/state";
+import type { Command } from "@aether/core/kernel/command";
+import type { World } from "@aether/core/kernel/world";
 import { Repository } from "@aether/store/git/repository";
 import { readPoint } from "../gateway/operations.ts";
 import { BackOff } from "../runner/back-off.ts";
@@ -104,19 +110,30 @@ const remoteCopies = (service: ArtifactService): NodeController => ({
     return {
       reconcile: async () => {
         const { remote } = service.parts.backups();
-        if (remote === null || !isPushedTo(remote.url)) return [];
+        if (remote === null || !isPushedTo(remote.url)) return newsOf(context.world, "");
         const lacking = wantedOf(service).filter(({ digest }) => copied.get(digest) !== remote.url);
         await attempts.each(lacking, async ({ digest, bytes }) => {
           await service.obtain(digest, bytes);
           await copyToRemote(remote, { digest, bytes }, service.folder, stopping.signal);
           copied.set(digest, remote.url);
         });
-        return [];
+        const [fault = ""] = lacking.flatMap(({ digest }) => {
+          const why = attempts.faultOf(digest);
+          return why === undefined ? [] : `${shortDigest(digest)}: ${why}`;
+        });
+        return newsOf(context.world, fault);
       },
       stop: () => stopping.abort(),
     };
   },
 });
+
+/** Only when copies begin or cease to fail: the words of a fault may differ with each try. */
+function newsOf(world: World, why: string): readonly Command[] {
+  const [cluster, wasWell] = [theCluster(world), backupsOf(world).artifactsFault === undefined];
+  if (cluster === undefined || cluster.row.featureLevel < 6 || wasWell === (why === "")) return [];
+  return [RecordArtifactCopies.of(cluster.id, { why: why.slice(0, whyCharsMax).toWellFormed() })];
+}
 
 /** The smallest first. */
 function wantedOf({ parts, backedUp }: ArtifactService): SizedArtifact[] {

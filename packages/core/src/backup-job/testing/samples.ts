@@ -26,6 +26,7 @@ export const samples = [
     why: "it has commits that are not ours",
     hint: "aether backup push --force overwrites them",
   }),
+  events.BackupArtifactsChecked.of("prod", { why: "5f3a9c1e5f3a: the quota is exceeded" }),
   events.BackupDrillRecorded.of("prod", {
     commit: "c0ffee12".repeat(5),
     sound: true,
