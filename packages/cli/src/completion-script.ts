@@ -84,7 +84,10 @@ function bash(): string {
       ),
   );
   const complete = visible().map((command) => JSON.stringify(command.path.join(" ")));
-  const nested = complete.filter((line) => complete.includes(line.replace(/ \S+$/, '"')) && line.includes(" "));
+  // What stands right below a command that is a group as well: `dashboard session`.
+  const nested = visible().flatMap(({ path }) =>
+    nextWords(path, commands, groups).map((word) => JSON.stringify([...path, word].join(" "))),
+  );
   return `# aether completion for bash: source <(aether completion bash)
 _aether() {
   local word="\${COMP_WORDS[COMP_CWORD]}" before="\${COMP_WORDS[COMP_CWORD-1]}" typed="" flags="" words="" part value=""
