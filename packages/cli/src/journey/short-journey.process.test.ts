@@ -6,13 +6,15 @@ import { exit } from "../shell/failure.ts";
 import { expectExit } from "../testing/expect-exit.ts";
 import { Operator } from "../testing/operator.ts";
 
+/** With `[members]`, the members keep their agents and entrances. */
+const toml = '[cluster]\nname = "{name}"\nsize = 3\n\n[cloud]\nprovider = "local"\n\n[members]\n';
 const patiently = { timeout: 90_000, interval: 500 };
 
 it("a deployed application answers, also after the leader is killed, and a backup is made", { timeout: 300_000 }, async () => {
-  const operator = new Operator("dev", "");
+  const operator = new Operator("dev", toml);
   onTestFinished(() => operator.dispose(), 60_000);
   const folder = join(operator.folder, "shop");
-  expectExit(await operator.run("cluster", "bootstrap"), exit.done);
+  expectExit(await operator.bootstrap(), exit.done);
   expectExit(await operator.run("init", folder), exit.done);
   const deployed = await operator.run("deploy", join(folder, "blueprint.toml"));
   expectExit(deployed, exit.done);
