@@ -6,6 +6,7 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild";
+import { writeStubs } from "../packages/compat/src/stubs.ts";
 import { bundlePage } from "../packages/node/src/dashboard-page/bundle.ts";
 import { listContents } from "./package/contents.ts";
 import { bundledPackages, thirdPartyNotices } from "./package/notices.ts";
@@ -31,6 +32,8 @@ const requireHttp: Plugin = {
   },
 };
 
+writeStubs();
+
 const page = await bundlePage();
 
 /** The daemon carries the dashboard's page inside, and needs no esbuild. */
@@ -49,8 +52,6 @@ const shared: BuildOptions = {
   format: "esm",
   target: "node22",
   external,
-  // Past the packages' `exports`, so that nothing of their released/ is bundled.
-  alias: Object.fromEntries(readdirSync(at("packages")).map((name) => [`@aether/${name}`, `./packages/${name}/src`])),
   // Readable: a stack trace names functions, and parsing it costs a command less than 2 ms.
   minifySyntax: true,
   // Packages of both kinds give their ES modules, so that named imports are what they are without a bundle.

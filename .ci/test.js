@@ -5,6 +5,8 @@ const [mode = "quick", ...rest] = process.argv.slice(2);
 const vitest = ["node_modules/vitest/vitest.mjs", "run", "--config", ".ci/vitest.config.ts", "--root", "."];
 
 install();
+// The type check reads them.
+run("writing the stubs of released modules", ["packages/compat/src/stubs.ts"]);
 if (mode === "tools") run("installing the tools", [".ci/tools/install.ts"]);
 else if (mode === "quick" && rest.length > 0) run("the tests", [...vitest, ...rest]);
 else run("the tests", [".ci/suites/main.ts", mode, ...rest]);

@@ -71,13 +71,6 @@ describe("the tree", () => {
 });
 
 describe("source files", () => {
-  /** The source file, or where the package's `exports` lead a path of an earlier release. */
-  const exported = (folder: string, path: string): string => {
-    const source = `${folder}/src/${path}.ts`;
-    if (existsSync(join(root, source)) || !existsSync(join(root, folder))) return source;
-    const { exports } = JSON.parse(text(`${folder}/package.json`)) as { exports: Record<string, string> };
-    return join(folder, exports[`./${path}`] ?? `src/${path}.ts`);
-  };
   /** Everything a file names in an import, resolved to a path in the tree. */
   const importsOf = (file: string): string[] => {
     const specifiers = [...text(file).matchAll(/(?:from|import)\s*\(?\s*["']([^"']+)["']/g)].map((match) => match[1] ?? "");
@@ -85,8 +78,8 @@ describe("source files", () => {
     const run = [...text(file).matchAll(/(?:import\.meta\.dirname,|new URL\()\s*["'`]([^"'`]+\.ts)["'`]/g)];
     const paths = run.map((match) => `./${match[1] ?? ""}`);
     return [...specifiers, ...paths].flatMap((specifier) => {
-      const ours = /^@aether\/([a-z-]+)\/(.+)$/.exec(specifier);
-      if (ours !== null) return [exported(`packages/${ours[1]}`, ours[2] ?? "")];
+      const ours = /^@aether\/([a-z-]+)\/internal\/(.+)$/.exec(specifier);
+      if (ours !== null) return [`packages/${ours[1]}/src/${ours[2]}.ts`];
       if (specifier.startsWith(".")) return [join(dirname(file), specifier)];
       return [];
     });
@@ -98,7 +91,7 @@ describe("source files", () => {
         file.endsWith(".test.ts") ||
         file.startsWith("bench/") ||
         file.startsWith(".ci/") ||
-        /^packages\/[a-z]+\/(bin|released)\//.test(file) ||
+        /^packages\/([a-z]+\/bin|compat)\//.test(file) ||
         /^packages\/core\/src\/[a-z-]+\/testing\/samples\.ts$/.test(file) ||
         file === "packages/cli/src/aether.ts" ||
         file === "packages/cli/src/deploy/testing/main.ts" ||

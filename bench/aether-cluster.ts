@@ -4,8 +4,8 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { keepDefault } from "@aether/core/config/raft-timing";
-import { makeClusterHarness, type ClusterHarness, type TestNode } from "@aether/node/testing/cluster-harness";
+import { keepDefault } from "@aether/core/internal/config/raft-timing";
+import { makeClusterHarness, type ClusterHarness, type TestNode } from "@aether/node/internal/testing/cluster-harness";
 import { runLoad, runProbe, runReader, type BenchCluster, type LoadOptions } from "./load.ts";
 import { ask, ping, type ClientFiles } from "./member-http.ts";
 

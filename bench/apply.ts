@@ -17,12 +17,12 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs, promisify } from "node:util";
-import type { Command } from "@aether/core/kernel/command";
-import { registry } from "@aether/core/registry";
-import type { Entry, Outcome } from "@aether/raft/types";
-import { Kind } from "@aether/raft/types";
-import { emptyState } from "@aether/store/events/applied-state";
-import type { ConsensusPort, EventStore } from "@aether/store/types";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { registry } from "@aether/core/internal/registry";
+import type { Entry, Outcome } from "@aether/raft/internal/types";
+import { Kind } from "@aether/raft/internal/types";
+import { emptyState } from "@aether/store/internal/events/applied-state";
+import type { ConsensusPort, EventStore } from "@aether/store/internal/types";
 import { actor, alone, entriesAfter, openLoneStore, valueOf } from "./lone-store.ts";
 
 const { values } = parseArgs({

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { minutes } from "effect/Duration";
 import { runPromise } from "effect/Effect";
-import type { InstanceId } from "@aether/cloud/provider";
-import { fakeDefaults as awsDefaults } from "@aether/cloud/testing/aws/fake";
+import type { InstanceId } from "@aether/cloud/internal/provider";
+import { fakeDefaults as awsDefaults } from "@aether/cloud/internal/testing/aws/fake";
 import type { CloudsData, CloudTimes, CloudVendorData, PeerData } from "./results.ts";
 import {
   hetznerToken,
@@ -99,8 +99,8 @@ async function read(name: VendorName, open: OpenVendor, rounds: number): Promise
 
 /** Without the limits that a real account has. */
 async function fillWith(name: VendorName, open: OpenVendor, machines: number): Promise<void> {
-  const { makeHttpTransport } = await import("@aether/cloud/http/http-transport");
-  const { systemClock } = await import("@aether/cloud/http/clock");
+  const { makeHttpTransport } = await import("@aether/cloud/internal/http/http-transport");
+  const { systemClock } = await import("@aether/cloud/internal/http/clock");
   const transport = makeHttpTransport();
   const unlimited = { take: () => Promise.resolve("taken" as const), observe: () => undefined, holdUntil: () => undefined };
   const provider = vendors[name].provider(open.url, {

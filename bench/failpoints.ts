@@ -4,7 +4,7 @@
  *
  *   node bench/failpoints.ts
  */
-import { failpoints } from "@aether/core/kernel/failpoint";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
 
 const passages = 20_000_000;
 const rounds = 9;

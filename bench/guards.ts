@@ -3,7 +3,7 @@
  * grow, and two members that do not wait for the third. On one cluster of our own; no etcd.
  */
 import { basename } from "node:path";
-import { freePort } from "@aether/node/testing/cluster-harness";
+import { freePort } from "@aether/node/internal/testing/cluster-harness";
 import { untilCaughtUp } from "./catching-up.ts";
 import { fill } from "./fill.ts";
 import { inspect, type Inspector } from "./inspector.ts";

@@ -1,6 +1,6 @@
 /** `npm run bench -- hosts`: a bootstrap of three machines over ssh with 20 ms each way, in the lab of hosts. Needs root and python3. */
 import { join } from "node:path";
-import { HostsLab, labObstacle } from "@aether/cloud/testing/hosts/lab";
+import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import { operatorIn } from "../packages/cli/src/testing/hosts-operator.ts";
 import { commitLine, machineLine } from "./machine.ts";
 import { highest, lowest, median } from "./statistics.ts";

@@ -9,14 +9,14 @@ import { closeSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { parseArgs } from "node:util";
-import { filesOf } from "@aether/core/backup/thing-files";
-import { registry } from "@aether/core/registry";
-import type { Entry } from "@aether/raft/types";
-import { Kind } from "@aether/raft/types";
-import { BackupWriter } from "@aether/store/backup/backup-writer";
-import { encodeEntry } from "@aether/store/events/entry-codec";
-import { consolidate } from "@aether/store/git/consolidate";
-import { noPace } from "@aether/store/pace";
+import { filesOf } from "@aether/core/internal/backup/thing-files";
+import { registry } from "@aether/core/internal/registry";
+import type { Entry } from "@aether/raft/internal/types";
+import { Kind } from "@aether/raft/internal/types";
+import { BackupWriter } from "@aether/store/internal/backup/backup-writer";
+import { encodeEntry } from "@aether/store/internal/events/entry-codec";
+import { consolidate } from "@aether/store/internal/git/consolidate";
+import { noPace } from "@aether/store/internal/pace";
 import { actor, alone, openLoneStore } from "./lone-store.ts";
 
 const { values } = parseArgs({

@@ -1,13 +1,13 @@
 /** A member's event store by itself, for benches without consensus, and the entries to feed it. */
 import { join } from "node:path";
-import type { Identity } from "@aether/core/kernel/event";
-import { registry } from "@aether/core/registry";
-import type { Entry, LogView, Membership } from "@aether/raft/types";
-import { Kind } from "@aether/raft/types";
-import { encodeEntry } from "@aether/store/events/entry-codec";
-import { openEventStore } from "@aether/store/events/open";
-import { openSnapshots } from "@aether/store/snapshots";
-import type { EventStore } from "@aether/store/types";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import { registry } from "@aether/core/internal/registry";
+import type { Entry, LogView, Membership } from "@aether/raft/internal/types";
+import { Kind } from "@aether/raft/internal/types";
+import { encodeEntry } from "@aether/store/internal/events/entry-codec";
+import { openEventStore } from "@aether/store/internal/events/open";
+import { openSnapshots } from "@aether/store/internal/snapshots";
+import type { EventStore } from "@aether/store/internal/types";
 
 export const actor: Identity = { name: "bench", role: "operator" };
 export const alone: Membership = { voters: [1], outgoing: [], learners: [], learnersNext: [], autoLeave: false };

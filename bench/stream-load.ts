@@ -7,8 +7,13 @@
 import { readFileSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import { parseArgs } from "node:util";
-import { openStreamClient, type StreamAnswer, type StreamClient, type StreamRead } from "@aether/node/client/stream-client";
-import { clientTls } from "@aether/node/identity/tls";
+import {
+  openStreamClient,
+  type StreamAnswer,
+  type StreamClient,
+  type StreamRead,
+} from "@aether/node/internal/client/stream-client";
+import { clientTls } from "@aether/node/internal/identity/tls";
 import { openLoneReader } from "./lone-reader.ts";
 
 const { values } = parseArgs({

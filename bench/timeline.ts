@@ -10,9 +10,9 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { openStreamClient } from "@aether/node/client/stream-client";
-import { clientTls } from "@aether/node/identity/tls";
-import { type ClusterHarness, makeClusterHarness } from "@aether/node/testing/cluster-harness";
+import { openStreamClient } from "@aether/node/internal/client/stream-client";
+import { clientTls } from "@aether/node/internal/identity/tls";
+import { type ClusterHarness, makeClusterHarness } from "@aether/node/internal/testing/cluster-harness";
 import { machineLine } from "./machine.ts";
 import { readStamps, type Stamp, stampedBuild, type Step } from "./stamped-build.ts";
 import { pause } from "./stage.ts";

@@ -1,5 +1,4 @@
 /** Aether's own lint rules: who may import whom (docs/internals/layers.md), the purity of the rules, and deep imports of effect. */
-import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { circleThrough, folderGraph, folderOf, isTest } from "./folders.js";
 
@@ -15,9 +14,9 @@ const floors = {
 };
 
 /** All that the store may import of cloud. */
-const outboundClient = "@aether/cloud/http/outbound";
+const outboundClient = "@aether/cloud/internal/http/outbound";
 
-const roomOf = (file) => /packages\/([a-z-]+)\/src\//.exec(file)?.[1];
+const roomOf = (file) => /packages\/(?!compat)([a-z-]+)\/src\//.exec(file)?.[1];
 const isPure = (file) => !isTest(file) && (/packages\/core\/src\//.test(file) || /packages\/raft\/src\/core\//.test(file));
 
 /** Calls `check(node, specifier)` for every static import, re-export and literal dynamic import. */
@@ -67,7 +66,7 @@ const importRule = (judge) => ({
     if (root === undefined) return {};
     const from = inside ?? `../${outside}`;
     return onImports((node, specifier) => {
-      const [, name, path] = /^@aether\/([a-z-]+)\/(.+)$/.exec(specifier) ?? [];
+      const [, name, path] = /^@aether\/([a-z-]+)\/internal\/(.+)$/.exec(specifier) ?? [];
       if (name === undefined && !specifier.startsWith(".")) return;
       const to = name === undefined ? join(dirname(from), specifier) : `${name}/src/${path}.ts`;
       const message = judge({ packages: join(root, "packages"), from, to, node });
@@ -80,7 +79,7 @@ const graphs = new Map();
 
 const folderOrderRule = importRule(({ packages, from, to }) => {
   const prefix = `${folderOf(from)}/src/`;
-  if (isTest(from) || !to.startsWith(prefix)) return null;
+  if (isTest(from) || prefix === "compat/src/" || !to.startsWith(prefix)) return null;
   const [here, there] = [from, to].map((path) => folderOf(path.slice(prefix.length)));
   if (here === there) return null;
   const src = join(packages, prefix);
@@ -102,7 +101,7 @@ const entryPoints = { "node/src/daemon/": "node/src/aetherd.ts", "cli/src/main.t
 
 const entryPointsRule = importRule(({ from, to }) => {
   const [top, entry] = Object.entries(entryPoints).find(([path]) => to.startsWith(path)) ?? [];
-  if (top === undefined || from === entry || from.startsWith(top) || isTest(from)) return null;
+  if (top === undefined || from === entry || from.startsWith(top) || from.startsWith("compat/") || isTest(from)) return null;
   return `only ${entry} may import ${top}: move what is needed into a lower folder`;
 });
 
@@ -112,20 +111,15 @@ const agentApartRule = importRule(({ from, to }) => {
   return `${agent} may import only itself, core and libraries, not ${to}: have it passed in`;
 });
 
-const noOldExportsRule = importRule(({ packages, to, node }) => {
-  const kept = "is only kept for users of earlier releases";
-  if (/^(\.\.\/packages\/)?[a-z-]+\/released\//.test(to)) return `${to} ${kept}: import from src`;
-  const [, name, path] = /^@aether\/([a-z-]+)\/(.+)$/.exec(node.source.value) ?? [];
-  if (name === undefined || !existsSync(join(packages, name, "package.json"))) return null;
-  const target = JSON.parse(readFileSync(join(packages, name, "package.json"), "utf8")).exports[`./${path}`];
-  if (target === undefined) return null;
-  const see = `see ${join("packages", name, target)}`;
-  if (!existsSync(join(packages, to))) return `${node.source.value} ${kept}: ${see}`;
-  // The path is still in use. Old are the names that its file in released/ lists.
-  const names = readFileSync(join(packages, name, target), "utf8").match(/\w+(?=\s*[,}])/g) ?? [];
-  const old = node.specifiers?.map((one) => (one.imported ?? one.local).name).find((one) => names.includes(one));
-  return old === undefined ? null : `${old} of ${node.source.value} ${kept}: ${see}`;
-});
+/** Sources and bundles must run the same code, and the stubs of old paths lead through adapters. */
+const noOldExportsRule = {
+  create: (context) =>
+    onImports((node, specifier) => {
+      if (!/^@aether\/[a-z-]+\/(?!internal\/)|\/\.?compat\/(?!src\/stubs)/.test(specifier)) return;
+      const message = `${specifier} is for programs outside this repository: import @aether/PACKAGE/internal/PATH`;
+      context.report({ node, message });
+    }),
+};
 
 const impureGlobals = new Set([
   "Date",

@@ -18,25 +18,24 @@ const files: readonly (readonly [string, keyof typeof kinds, string, string?])[]
   ["raft/src/a/one.ts", "typeQuery", "../top.ts", "a → top.ts → a"],
   ["core/src/new-noun/state.ts", "value", "../kernel/world.ts"],
   ["core/src/registry.ts", "value", "./new-noun/state.ts"],
-  ["core/src/kernel/world.ts", "value", "@aether/store/a/one", "may not import packages/store"],
+  ["core/src/kernel/world.ts", "value", "@aether/store/internal/a/one", "may not import packages/store"],
   ["node/src/aetherd.ts", "value", "./daemon/main.ts"],
   ["node/src/daemon/main.ts", "value", "./run.ts"],
   ["node/src/server/one.ts", "type", "../daemon/run.ts", "only node/src/aetherd.ts"],
-  ["sim/src/one.ts", "value", "@aether/node/daemon/run", "only node/src/aetherd.ts"],
+  ["sim/src/one.ts", "value", "@aether/node/internal/daemon/run", "only node/src/aetherd.ts"],
   ["cli/src/aether.ts", "value", "./main.ts"],
   ["cli/src/shell/one.ts", "dynamic", "../main.ts", "only cli/src/aether.ts"],
   ["node/src/agent/own.ts", "value", "./sensors/load.ts"],
-  ["node/src/agent/core.ts", "value", "@aether/core/registry"],
+  ["node/src/agent/core.ts", "value", "@aether/core/internal/registry"],
   ["node/src/agent/library.ts", "value", "ws"],
   ["node/src/agent/member.ts", "type", "../member/member.ts", "only itself, core and libraries"],
-  ["node/src/agent/store.ts", "value", "@aether/store/a/one", "only itself, core and libraries"],
+  ["node/src/agent/store.ts", "value", "@aether/store/internal/a/one", "only itself, core and libraries"],
   ["node/src/agent-hub/one.ts", "value", "../member/member.ts"],
-  ["cli/src/old/path.test.ts", "value", "@aether/store/moved", "kept for users of earlier releases"],
-  ["cli/src/old/name.ts", "value", "@aether/store/a/one", "kept for users of earlier releases"],
-  ["cli/src/old/present-name.ts", "type", "@aether/store/a/one"],
-  ["store/src/above/old.ts", "value", "../../released/one.ts", "kept for users of earlier releases"],
-  ["store/src/git/shared.ts", "value", "@aether/cloud/http/outbound"],
-  ["store/src/git/more.ts", "value", "@aether/cloud/provider", "may not import packages/cloud"],
+  ["cli/src/base/path.test.ts", "value", "@aether/store/a/one", "for programs outside"],
+  ["cli/src/base/present.ts", "type", "@aether/store/internal/a/one"],
+  ["store/src/above/old.ts", "value", "../../.compat/one.ts", "for programs outside"],
+  ["store/src/git/shared.ts", "value", "@aether/cloud/internal/http/outbound"],
+  ["store/src/git/more.ts", "value", "@aether/cloud/internal/provider", "may not import packages/cloud"],
   ["node/src/alerts/named.ts", "request", "node:https", "knows no proxy"],
   ["node/src/alerts/all.ts", "namespace", "node:http", "knows no proxy"],
   ["node/src/alerts/late.ts", "dynamic", "undici", "knows no proxy"],
@@ -68,11 +67,6 @@ function write(path: string, text: string): void {
 
 beforeAll(() => {
   for (const [file, kind, specifier] of files) write(`packages/${file}`, kinds[kind].replace("%", `"${specifier}"`));
-  write(
-    "packages/store/package.json",
-    JSON.stringify({ exports: { "./moved": "./src/a/one.ts", "./a/one": "./released/one.ts" } }),
-  );
-  write("packages/store/released/one.ts", `export { y as x } from ${JSON.stringify("../src/a/one.ts")};`);
   const ours = JSON.parse(readFileSync(join(import.meta.dirname, "../oxlintrc.json"), "utf8")) as { rules: object };
   const rules = Object.fromEntries(Object.entries(ours.rules).filter(([name]) => name.startsWith("aether/")));
   write(

@@ -1,10 +1,10 @@
 /** The shipped agent, with a record of its dials and leases, and a connection that can be cut. */
-import type { Link } from "@aether/core/agent-protocol/frames";
-import type { Agent } from "@aether/node/agent/agent";
-import { makeDial } from "@aether/node/agent/dial";
-import type { AgentIdentity, AgentPorts, Orders } from "@aether/node/agent/ports";
-import { ownView } from "@aether/node/agent/view";
-import { startTestAgent } from "@aether/node/testing/test-agent";
+import type { Link } from "@aether/core/internal/agent-protocol/frames";
+import type { Agent } from "@aether/node/internal/agent/agent";
+import { makeDial } from "@aether/node/internal/agent/dial";
+import type { AgentIdentity, AgentPorts, Orders } from "@aether/node/internal/agent/ports";
+import { ownView } from "@aether/node/internal/agent/view";
+import { startTestAgent } from "@aether/node/internal/testing/test-agent";
 import { inTurn } from "./dial-turns.ts";
 import { after } from "./fleet-timers.ts";
 import { sample } from "./sample.ts";

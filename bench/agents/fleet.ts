@@ -1,15 +1,15 @@
 /** A cluster, its agents, and an operator's connection to it. */
-import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
-import { leaseMs } from "@aether/core/agent-protocol/times";
-import { tokenIdOf } from "@aether/core/agent-protocol/token";
-import { CreateAgentToken } from "@aether/core/agent-token/commands";
-import { agents, type AgentRow } from "@aether/core/agent/state";
-import type { Command } from "@aether/core/kernel/command";
-import type { Stored } from "@aether/core/kernel/world";
-import { makeKey, makeToken } from "@aether/node/agent/keys";
-import { openStreamClient, type StreamClient } from "@aether/node/client/stream-client";
-import { clientTls, type TlsMaterial } from "@aether/node/identity/tls";
-import { joinTestAgent } from "@aether/node/testing/test-agent";
+import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
+import { leaseMs } from "@aether/core/internal/agent-protocol/times";
+import { tokenIdOf } from "@aether/core/internal/agent-protocol/token";
+import { CreateAgentToken } from "@aether/core/internal/agent-token/commands";
+import { agents, type AgentRow } from "@aether/core/internal/agent/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { Stored } from "@aether/core/internal/kernel/world";
+import { makeKey, makeToken } from "@aether/node/internal/agent/keys";
+import { openStreamClient, type StreamClient } from "@aether/node/internal/client/stream-client";
+import { clientTls, type TlsMaterial } from "@aether/node/internal/identity/tls";
+import { joinTestAgent } from "@aether/node/internal/testing/test-agent";
 import type { AetherCluster } from "../aether-cluster.ts";
 import { ask } from "../member-http.ts";
 import { pause } from "../stage.ts";

@@ -1,15 +1,15 @@
 /** `node --expose-gc in-process.ts AGENTS HEARTBEATS`: scripted agents at two hubs and the leader's controllers. Prints one line of JSON. */
-import { agentLevel } from "@aether/core/agent-protocol/endpoint";
-import type { AgentFrame } from "@aether/core/agent-protocol/frames";
-import { beatMs, relayMs } from "@aether/core/agent-protocol/times";
-import { tokenIdOf } from "@aether/core/agent-protocol/token";
-import { CreateAgentToken } from "@aether/core/agent-token/commands";
-import { JoinAgent, LabelAgent, ReportAgent } from "@aether/core/agent/commands";
-import { currentGeneration } from "@aether/core/generation/state";
-import { secretHash } from "@aether/node/agent/keys";
-import type { Accepted } from "@aether/node/sessions/hub";
-import type { AgentCertificate } from "@aether/node/sessions/ports";
-import { Lab } from "@aether/node/sessions/testing/lab";
+import { agentLevel } from "@aether/core/internal/agent-protocol/endpoint";
+import type { AgentFrame } from "@aether/core/internal/agent-protocol/frames";
+import { beatMs, relayMs } from "@aether/core/internal/agent-protocol/times";
+import { tokenIdOf } from "@aether/core/internal/agent-protocol/token";
+import { CreateAgentToken } from "@aether/core/internal/agent-token/commands";
+import { JoinAgent, LabelAgent, ReportAgent } from "@aether/core/internal/agent/commands";
+import { currentGeneration } from "@aether/core/internal/generation/state";
+import { secretHash } from "@aether/node/internal/agent/keys";
+import type { Accepted } from "@aether/node/internal/sessions/hub";
+import type { AgentCertificate } from "@aether/node/internal/sessions/ports";
+import { Lab } from "@aether/node/internal/sessions/testing/lab";
 import type { InProcessStep } from "./figures.ts";
 import { beatText } from "./sample.ts";
 

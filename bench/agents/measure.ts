@@ -2,9 +2,9 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { beatMs, relayMs } from "@aether/core/agent-protocol/times";
-import { daemonNodeOptions } from "@aether/node/process/node-options";
-import { freePort } from "@aether/node/testing/cluster-harness";
+import { beatMs, relayMs } from "@aether/core/internal/agent-protocol/times";
+import { daemonNodeOptions } from "@aether/node/internal/process/node-options";
+import { freePort } from "@aether/node/internal/testing/cluster-harness";
 import type { BenchCluster } from "../load.ts";
 import { residentMiB } from "../process-costs.ts";
 import { pause, type Stage } from "../stage.ts";

@@ -1,6 +1,6 @@
-import { GiB } from "@aether/core/workload-spec/testing/specs";
-import { assignmentOf } from "@aether/node/agent/runtime/testing/task";
-import { emptyView } from "@aether/node/agent/view";
+import { GiB } from "@aether/core/internal/workload-spec/testing/specs";
+import { assignmentOf } from "@aether/node/internal/agent/runtime/testing/task";
+import { emptyView } from "@aether/node/internal/agent/view";
 import { expect, it } from "vitest";
 import { Bidder } from "./bidder.ts";
 import type { AuctionsData } from "./figures.ts";

@@ -1,17 +1,17 @@
 /** The part `fencing`. The method is in docs/speed.md. */
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beatMs } from "@aether/core/agent-protocol/times";
-import { LabelAgent } from "@aether/core/agent/commands";
-import { SetFenceLevels } from "@aether/core/fencing/commands";
-import { SetPool } from "@aether/core/pool/commands";
-import { defaultPool } from "@aether/core/pool/state";
-import { MiB, specOf } from "@aether/core/workload-spec/testing/specs";
-import { DeclareWorkload } from "@aether/core/workload/commands";
-import { sendSignal } from "@aether/node/agent/runtime/processes";
-import { eventually } from "@aether/node/testing/cluster-harness";
-import { LocalCluster, patienceMs, type SeenEvent } from "@aether/sim/chaos/workloads/local-cluster";
-import { checkWrites, parseWrites, writeOnce } from "@aether/sim/chaos/workloads/writes";
+import { beatMs } from "@aether/core/internal/agent-protocol/times";
+import { LabelAgent } from "@aether/core/internal/agent/commands";
+import { SetFenceLevels } from "@aether/core/internal/fencing/commands";
+import { SetPool } from "@aether/core/internal/pool/commands";
+import { defaultPool } from "@aether/core/internal/pool/state";
+import { MiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { DeclareWorkload } from "@aether/core/internal/workload/commands";
+import { sendSignal } from "@aether/node/internal/agent/runtime/processes";
+import { eventually } from "@aether/node/internal/testing/cluster-harness";
+import { LocalCluster, patienceMs, type SeenEvent } from "@aether/sim/internal/chaos/workloads/local-cluster";
+import { checkWrites, parseWrites, writeOnce } from "@aether/sim/internal/chaos/workloads/writes";
 import { inParallel } from "../agents/meters.ts";
 import { pause, say, type Stage } from "../stage.ts";
 import type { Death, FencingData } from "./figures.ts";

@@ -1,15 +1,15 @@
 /** The part `machines`: simulated boxes go from their first call to active, on the real protocol. The method is in docs/speed.md. */
 import { hash } from "node:crypto";
-import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
-import { fleetIn } from "@aether/core/fleet-file/testing/files";
-import { anInventory } from "@aether/core/hardware/testing/inventories";
-import { slotsSetting } from "@aether/core/machine/limits";
-import { makeDial } from "@aether/node/agent/dial";
-import { makeToken } from "@aether/node/agent/keys";
-import { bootFakeInstaller, type FakeBox } from "@aether/node/installs/testing/fake-installer";
-import { bootFakeSystem } from "@aether/node/installs/testing/fake-system";
-import { workerClass } from "@aether/node/installs/testing/worker-fleet";
-import { eventually, type ClusterHarness } from "@aether/node/testing/cluster-harness";
+import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
+import { fleetIn } from "@aether/core/internal/fleet-file/testing/files";
+import { anInventory } from "@aether/core/internal/hardware/testing/inventories";
+import { slotsSetting } from "@aether/core/internal/machine/limits";
+import { makeDial } from "@aether/node/internal/agent/dial";
+import { makeToken } from "@aether/node/internal/agent/keys";
+import { bootFakeInstaller, type FakeBox } from "@aether/node/internal/installs/testing/fake-installer";
+import { bootFakeSystem } from "@aether/node/internal/installs/testing/fake-system";
+import { workerClass } from "@aether/node/internal/installs/testing/worker-fleet";
+import { eventually, type ClusterHarness } from "@aether/node/internal/testing/cluster-harness";
 import type { AetherCluster } from "../aether-cluster.ts";
 import { inParallel, latency, step } from "../agents/meters.ts";
 import { cpuMsOf, residentMiB } from "../process-costs.ts";

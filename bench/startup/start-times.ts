@@ -5,17 +5,17 @@ import { mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, watch } fro
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { PlacementReport } from "@aether/core/placement/report";
-import type { Template } from "@aether/core/workload-spec/spec";
-import { bootClock } from "@aether/node/agent/boot-clock";
-import { NodeWork } from "@aether/node/agent/node-work";
-import { endWork } from "@aether/node/agent/resources/end-work";
-import { Launcher } from "@aether/node/agent/runtime/launcher";
-import { logName } from "@aether/node/agent/runtime/shim";
-import { assignmentOf } from "@aether/node/agent/runtime/testing/task";
-import { textIn } from "@aether/node/agent/telemetry/reading";
-import { emptyView } from "@aether/node/agent/view";
-import { agentFolder } from "@aether/node/configuration/agent-folder";
+import type { PlacementReport } from "@aether/core/internal/placement/report";
+import type { Template } from "@aether/core/internal/workload-spec/spec";
+import { bootClock } from "@aether/node/internal/agent/boot-clock";
+import { NodeWork } from "@aether/node/internal/agent/node-work";
+import { endWork } from "@aether/node/internal/agent/resources/end-work";
+import { Launcher } from "@aether/node/internal/agent/runtime/launcher";
+import { logName } from "@aether/node/internal/agent/runtime/shim";
+import { assignmentOf } from "@aether/node/internal/agent/runtime/testing/task";
+import { textIn } from "@aether/node/internal/agent/telemetry/reading";
+import { emptyView } from "@aether/node/internal/agent/view";
+import { agentFolder } from "@aether/node/internal/configuration/agent-folder";
 import type { StartTimes } from "./figures.ts";
 
 export interface Trial {

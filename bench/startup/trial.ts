@@ -1,9 +1,9 @@
 /** `node trial.ts KIND ROUNDS MS FOLDER`: the start times of one kind, with the images in FOLDER. Prints one line of JSON. */
 import { execSync } from "node:child_process";
 import { join } from "node:path";
-import { MiB } from "@aether/core/workload-spec/testing/specs";
-import { pidFile } from "@aether/node/agent/runtime/container/podman";
-import { textIn } from "@aether/node/agent/telemetry/reading";
+import { MiB } from "@aether/core/internal/workload-spec/testing/specs";
+import { pidFile } from "@aether/node/internal/agent/runtime/container/podman";
+import { textIn } from "@aether/node/internal/agent/telemetry/reading";
 import { startTimes, type Trial } from "./start-times.ts";
 
 const [kind = "", rounds, withinMs, images = ""] = process.argv.slice(2);

@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { globSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { keptMeasureNames, roundMs } from "@aether/core/telemetry/measures";
-import { growthLeft } from "@aether/node/process/spare-disk";
-import { Collector } from "@aether/node/telemetry/collector";
-import { History, resolutions } from "@aether/node/telemetry/history";
-import { sampleOf } from "@aether/node/telemetry/testing/samples";
+import { keptMeasureNames, roundMs } from "@aether/core/internal/telemetry/measures";
+import { growthLeft } from "@aether/node/internal/process/spare-disk";
+import { Collector } from "@aether/node/internal/telemetry/collector";
+import { History, resolutions } from "@aether/node/internal/telemetry/history";
+import { sampleOf } from "@aether/node/internal/telemetry/testing/samples";
 import { sample } from "../agents/sample.ts";
 import type { TelemetryData } from "./tables.ts";
 

@@ -7,9 +7,9 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { Operator } from "@aether/cli/testing/operator";
-import type { JobShown } from "@aether/core/volume-backup/shapes";
-import { eventually } from "@aether/node/testing/cluster-harness";
+import { Operator } from "@aether/cli/internal/testing/operator";
+import type { JobShown } from "@aether/core/internal/volume-backup/shapes";
+import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import { say, type Stage } from "../stage.ts";
 import type { VolumesData } from "./tables.ts";
 

@@ -1,5 +1,5 @@
 /** Reads a command line, loads the one command that it names, and answers with its exit code. */
-import { InvalidCommand } from "@aether/core/kernel/command";
+import { InvalidCommand } from "@aether/core/internal/kernel/command";
 import { commands, groups } from "./commands.ts";
 import type { CommandSpec } from "./shell/command.ts";
 import { exit, Failure, refused } from "./shell/failure.ts";

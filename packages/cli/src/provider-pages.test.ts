@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { parseClusterFile } from "@aether/core/config/cluster-file";
-import { sections } from "@aether/core/config/cluster-schema";
+import { parseClusterFile } from "@aether/core/internal/config/cluster-file";
+import { sections } from "@aether/core/internal/config/cluster-schema";
 import { commands, groups } from "./commands.ts";
 import { parseCommandLine } from "./shell/parse.ts";
 

@@ -1,5 +1,5 @@
 /** What nodes are given of the environment in which a cluster is made, so that their leader can call the provider too. */
-import type { CloudName, CloudSettings } from "@aether/core/config/cloud-settings";
+import type { CloudName, CloudSettings } from "@aether/core/internal/config/cloud-settings";
 
 const credentials: Readonly<Record<CloudName, readonly string[]>> = {
   hetzner: ["HCLOUD_TOKEN"],

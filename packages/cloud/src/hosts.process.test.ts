@@ -6,7 +6,7 @@ import { createServer, type AddressInfo, type Server } from "node:net";
 import { join } from "node:path";
 import { make as redact } from "effect/Redacted";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { hostOf, type Host } from "@aether/core/config/hosts-settings";
+import { hostOf, type Host } from "@aether/core/internal/config/hosts-settings";
 import { makeHostsProvider } from "./hosts.ts";
 import { checkHosts } from "./hosts/checks.ts";
 import { HostInstances } from "./hosts/instances.ts";

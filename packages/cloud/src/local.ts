@@ -8,7 +8,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { toMillis } from "effect/Duration";
 import { value as reveal } from "effect/Redacted";
-import { parseAddress } from "@aether/core/kernel/address";
+import { parseAddress } from "@aether/core/internal/kernel/address";
 import { applyLabels, carries, clusterLabels, labelFault, labelKeys, patchFault } from "./labels.ts";
 import { awaitInstance, powerInstance, removeInstance, settle, type Daemon, type LocalFolders } from "./local/instance.ts";
 import type { CertificateIssuer } from "./certificates/issuer.ts";

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
-import { parseClusterFile } from "@aether/core/config/cluster-file";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { parseClusterFile } from "@aether/core/internal/config/cluster-file";
 import { imageOf, machineOf, machinesOf, sizesOf, zonesOf } from "./machine.ts";
 import { CloudFailure } from "./failure.ts";
 import { processSeams, providerOf } from "./provider-of.ts";

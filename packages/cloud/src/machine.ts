@@ -1,6 +1,6 @@
 /** From the settings of a cluster to the machine of one node, in the words that its provider takes. Pure. */
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
-import { addressText } from "@aether/core/kernel/address";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { addressText } from "@aether/core/internal/kernel/address";
 import type { Instance, MachineSpec } from "./provider.ts";
 
 /**

@@ -1,7 +1,7 @@
 /** The one place that knows all clouds: from the settings of a cluster to its provider. The command and the leader both come here. */
 import { readFile } from "node:fs/promises";
 import { make as redact } from "effect/Redacted";
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { makeAwsProvider } from "./aws.ts";
 import { azureCredentialsFrom } from "./azure/credentials.ts";
 import { makeAzureProvider } from "./azure.ts";

@@ -1,4 +1,4 @@
-import { firstEntry } from "@aether/store/log/start";
+import { firstEntry } from "@aether/store/internal/log/start";
 import { expect, it, onTestFinished } from "vitest";
 import { Cluster } from "./cluster/cluster.ts";
 import { initialise, insist, joinCluster } from "./cluster/newcomers.ts";

@@ -1,6 +1,6 @@
 /** What is asked of the membership: transfers, drains, growth, leaving, and changes of many kinds, wrong ones among them. */
-import { applyConfigChange } from "@aether/raft/core/config-change";
-import type { Change, Membership } from "@aether/raft/types";
+import { applyConfigChange } from "@aether/raft/internal/core/config-change";
+import type { Change, Membership } from "@aether/raft/internal/types";
 import { isQuorum } from "./checks/history.ts";
 import type { Cluster } from "./cluster/cluster.ts";
 import { clusterName } from "./world/names.ts";

@@ -5,7 +5,7 @@
  */
 import { createHash, type Hash } from "node:crypto";
 import { crc32 } from "node:zlib";
-import type { EntryId, Membership } from "@aether/raft/types";
+import type { EntryId, Membership } from "@aether/raft/internal/types";
 
 const magic = Buffer.from("AETHSNP1");
 const chunkPayloadMax = 256 * 1024;

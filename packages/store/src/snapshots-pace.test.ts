@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { Membership } from "@aether/raft/types";
+import type { Membership } from "@aether/raft/internal/types";
 import { type FileFolder, openFileFolder } from "./file-folder.ts";
 import { openSnapshots, openSnapshotsOn } from "./snapshots.ts";
 

@@ -2,7 +2,7 @@ import { appendFile, copyFile, mkdtemp, readdir, readFile, rm, truncate, writeFi
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { Membership, SnapMeta, SnapshotStore, SnapshotWriter } from "@aether/raft/types";
+import type { Membership, SnapMeta, SnapshotStore, SnapshotWriter } from "@aether/raft/internal/types";
 import { SnapshotDamaged } from "./snapshot-file.ts";
 import { openFileFolder } from "./file-folder.ts";
 import { openSnapshots, openSnapshotsOn, readRows } from "./snapshots.ts";

@@ -1,7 +1,7 @@
 /** Snapshots as files: `<index>-<term>-<digest prefix>.snap` in one folder, each whole or not there. */
 import { crc32 } from "node:zlib";
-import { failpoints } from "@aether/core/kernel/failpoint";
-import type { EntryId, Membership, SnapMeta, SnapshotChunk, SnapshotStore, SnapshotWriter } from "@aether/raft/types";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import type { EntryId, Membership, SnapMeta, SnapshotChunk, SnapshotStore, SnapshotWriter } from "@aether/raft/internal/types";
 import { type FileFolder, openFileFolder, type OpenFile, withFile } from "./file-folder.ts";
 import { orMissing } from "./log/folder.ts";
 import { noPace, ownPace, type Pace } from "./pace.ts";

@@ -1,10 +1,10 @@
 /**
  * What the event store offers to the floors above, and the small port through which it sees consensus.
  */
-import type { Command, Reason, Rejection } from "@aether/core/kernel/command";
-import type { DomainEvent, Identity, RecordedEntry, RequestId } from "@aether/core/kernel/event";
-import type { Stored, World } from "@aether/core/kernel/world";
-import type { Index, Membership, NodeId, Outcome, Role, SnapMeta, StateMachine } from "@aether/raft/types";
+import type { Command, Reason, Rejection } from "@aether/core/internal/kernel/command";
+import type { DomainEvent, Identity, RecordedEntry, RequestId } from "@aether/core/internal/kernel/event";
+import type { Stored, World } from "@aether/core/internal/kernel/world";
+import type { Index, Membership, NodeId, Outcome, Role, SnapMeta, StateMachine } from "@aether/raft/internal/types";
 
 /** All that the store needs of a consensus engine. packages/raft's RaftNode fits; a second engine would implement this. */
 export interface ConsensusPort {

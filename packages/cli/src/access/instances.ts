@@ -1,8 +1,8 @@
 /** Which placements of a workload a command means. */
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { ServiceShown } from "@aether/core/application/shapes";
-import type { InstanceShown, WorkloadShown } from "@aether/core/scheduler/shapes";
-import { slotOf } from "@aether/core/workload-spec/storage";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ServiceShown } from "@aether/core/internal/application/shapes";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/scheduler/shapes";
+import { slotOf } from "@aether/core/internal/workload-spec/storage";
 import type { Api } from "../context/api.ts";
 import { connect } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";

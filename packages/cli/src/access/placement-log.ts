@@ -1,9 +1,9 @@
 /** Prints the log of one placement, and remembers how far it has come. */
 import { StringDecoder } from "node:string_decoder";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { InstanceShown } from "@aether/core/scheduler/shapes";
-import type { LogPosition } from "@aether/node/agent/streams/hop";
-import { channels, type StreamEnd } from "@aether/node/agent/streams/stream-end";
+import type { InstanceShown } from "@aether/core/internal/scheduler/shapes";
+import type { LogPosition } from "@aether/node/internal/agent/streams/hop";
+import { channels, type StreamEnd } from "@aether/node/internal/agent/streams/stream-end";
 import type { Context } from "../context/contexts.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";

@@ -1,13 +1,13 @@
 /** The client's side of a stream to an instance (docs/internals/streams.md). */
 import type { Readable } from "node:stream";
-import type { AccessRequest, LogsRequest } from "@aether/core/access/routes";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { reasons, reject } from "@aether/core/kernel/command";
-import type { InstanceShown } from "@aether/core/scheduler/shapes";
-import { hopOptions, type LogPosition } from "@aether/node/agent/streams/hop";
-import { channels, StreamEnd } from "@aether/node/agent/streams/stream-end";
-import { openHop } from "@aether/node/client/open-hop";
-import { clientTls } from "@aether/node/identity/tls";
+import type { AccessRequest, LogsRequest } from "@aether/core/internal/access/routes";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { reasons, reject } from "@aether/core/internal/kernel/command";
+import type { InstanceShown } from "@aether/core/internal/scheduler/shapes";
+import { hopOptions, type LogPosition } from "@aether/node/internal/agent/streams/hop";
+import { channels, StreamEnd } from "@aether/node/internal/agent/streams/stream-end";
+import { openHop } from "@aether/node/internal/client/open-hop";
+import { clientTls } from "@aether/node/internal/identity/tls";
 import type { WebSocket } from "ws";
 import type { Context } from "../context/contexts.ts";
 import { readCredentials } from "../context/credentials.ts";

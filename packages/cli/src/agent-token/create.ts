@@ -1,9 +1,9 @@
 /** `aether agent token create`. The secret is drawn here, and only its hash goes to the cluster. */
 import { randomUUID } from "node:crypto";
-import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { isLoopback, parseAddress } from "@aether/core/kernel/address";
-import { makeToken } from "@aether/node/agent/keys";
+import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
+import { makeToken } from "@aether/node/internal/agent/keys";
 import type { NodeAnswer, NodesAnswer } from "../context/api.ts";
 import { readCredentials } from "../context/credentials.ts";
 import { viewCluster, type MemberView } from "../members/members.ts";

@@ -1,5 +1,5 @@
-import type { TokenAnswer } from "@aether/core/agent-token/routes";
-import { apiPaths } from "@aether/core/api/client-paths";
+import type { TokenAnswer } from "@aether/core/internal/agent-token/routes";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { allItems, type ListRoute } from "../context/list-items.ts";
 import { labelsText, limitsText } from "../node/profile.ts";
 import { withAgents } from "../node/with-agents.ts";

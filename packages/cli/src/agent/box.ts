@@ -1,11 +1,11 @@
 /** Which agent of this box a command means, and who keeps it running. */
 import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { holderOf } from "@aether/cloud/local/lock";
-import { lockName, systemFolder, type AgentFolder } from "@aether/node/agent/folder";
-import { AgentFault, shellWord } from "@aether/node/agent/host";
-import { checkedName } from "@aether/node/agent/join-settings";
-import { agentFolder } from "@aether/node/configuration/agent-folder";
+import { holderOf } from "@aether/cloud/internal/local/lock";
+import { lockName, systemFolder, type AgentFolder } from "@aether/node/internal/agent/folder";
+import { AgentFault, shellWord } from "@aether/node/internal/agent/host";
+import { checkedName } from "@aether/node/internal/agent/join-settings";
+import { agentFolder } from "@aether/node/internal/configuration/agent-folder";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";

@@ -1,6 +1,6 @@
 /** Starts, follows and stops the agent of a box. */
-import { askAgent, type AgentStatus, type ControlRequest } from "@aether/node/agent/control";
-import type { AgentIdentity, Ending } from "@aether/node/agent/ports";
+import { askAgent, type AgentStatus, type ControlRequest } from "@aether/node/internal/agent/control";
+import type { AgentIdentity, Ending } from "@aether/node/internal/agent/ports";
 import { exit, Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { waitFor, type Waiting } from "../shell/wait.ts";

@@ -1,14 +1,14 @@
 /** `aether agent join`: the command itself joins, so a refusal leaves nothing running. Then it starts the daemon. */
 import { existsSync } from "node:fs";
-import type { Token } from "@aether/core/agent-protocol/token";
-import { dutyWord } from "@aether/core/node/transitions";
-import { askAgent, type AgentStatus } from "@aether/node/agent/control";
-import { shellWord } from "@aether/node/agent/host";
-import { isFinal } from "@aether/node/agent/join";
-import { joinCluster } from "@aether/node/agent/join-cluster";
-import { checkedAddresses, checkedToken } from "@aether/node/agent/join-settings";
-import type { AgentIdentity, Ending } from "@aether/node/agent/ports";
-import { version } from "@aether/node/process/version";
+import type { Token } from "@aether/core/internal/agent-protocol/token";
+import { dutyWord } from "@aether/core/internal/node/transitions";
+import { askAgent, type AgentStatus } from "@aether/node/internal/agent/control";
+import { shellWord } from "@aether/node/internal/agent/host";
+import { isFinal } from "@aether/node/internal/agent/join";
+import { joinCluster } from "@aether/node/internal/agent/join-cluster";
+import { checkedAddresses, checkedToken } from "@aether/node/internal/agent/join-settings";
+import type { AgentIdentity, Ending } from "@aether/node/internal/agent/ports";
+import { version } from "@aether/node/internal/process/version";
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import { untilInterrupted } from "../shell/interrupt.ts";

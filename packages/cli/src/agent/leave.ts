@@ -1,12 +1,12 @@
 /** `aether agent leave`: the daemon tells the cluster, because it also ends the node's work. One that is stopped is started for that. */
 import { existsSync } from "node:fs";
 import { rmdir } from "node:fs/promises";
-import { takesRoomOn } from "@aether/core/volume/order";
-import { askAgent } from "@aether/node/agent/control";
-import { AgentFault } from "@aether/node/agent/host";
-import type { AgentIdentity } from "@aether/node/agent/ports";
-import { endWork } from "@aether/node/agent/resources/end-work";
-import { volumesOf } from "@aether/node/agent/work/view";
+import { takesRoomOn } from "@aether/core/internal/volume/order";
+import { askAgent } from "@aether/node/internal/agent/control";
+import { AgentFault } from "@aether/node/internal/agent/host";
+import type { AgentIdentity } from "@aether/node/internal/agent/ports";
+import { endWork } from "@aether/node/internal/agent/resources/end-work";
+import { volumesOf } from "@aether/node/internal/agent/work/view";
 import { exit, Failure } from "../shell/failure.ts";
 import { untilInterrupted } from "../shell/interrupt.ts";
 import { follow } from "../shell/progress.ts";

@@ -1,7 +1,7 @@
 /** `aether agent status`: what the folder and the running agent say. It asks no member. */
-import { dutyWord } from "@aether/core/node/transitions";
-import { askAgent, type AgentStatus } from "@aether/node/agent/control";
-import type { AgentIdentity } from "@aether/node/agent/ports";
+import { dutyWord } from "@aether/core/internal/node/transitions";
+import { askAgent, type AgentStatus } from "@aether/node/internal/agent/control";
+import type { AgentIdentity } from "@aether/node/internal/agent/ports";
 import { exit } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";

@@ -3,8 +3,8 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { shellWord } from "@aether/node/agent/host";
-import { agentNodeOptions } from "@aether/node/process/node-options";
+import { shellWord } from "@aether/node/internal/agent/host";
+import { agentNodeOptions } from "@aether/node/internal/process/node-options";
 import { findDaemon } from "../bundle/find-daemon.ts";
 import type { Shell } from "../shell/shell.ts";
 

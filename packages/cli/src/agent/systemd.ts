@@ -2,10 +2,10 @@
 import { spawnSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { chmodSync, existsSync, readFileSync, rmSync } from "node:fs";
-import { systemFolder } from "@aether/node/agent/folder";
-import { writeDurably } from "@aether/node/member/durable-file";
-import { agentServiceSettings } from "@aether/node/process/agent-unit";
-import { exitCodes } from "@aether/node/process/exit-codes";
+import { systemFolder } from "@aether/node/internal/agent/folder";
+import { writeDurably } from "@aether/node/internal/member/durable-file";
+import { agentServiceSettings } from "@aether/node/internal/process/agent-unit";
+import { exitCodes } from "@aether/node/internal/process/exit-codes";
 import { exit, Failure } from "../shell/failure.ts";
 import { agentCommand, type Supervisor } from "./supervisor.ts";
 

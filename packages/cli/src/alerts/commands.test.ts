@@ -1,10 +1,15 @@
 /** Typed lines against the product's routes and rules, without a server. */
-import { AlertBench, minutes } from "@aether/core/alert-judge/testing/alert-bench";
-import { allRoutes } from "@aether/core/api/routes";
-import type { Command, Rejection } from "@aether/core/kernel/command";
-import { NotificationDelivered, NotificationOrdered, ReceiverTested, ReceiverTestRequested } from "@aether/core/receiver/events";
-import { SetReceiver } from "@aether/core/receiver/commands";
-import { spec } from "@aether/core/receiver/testing/samples";
+import { AlertBench, minutes } from "@aether/core/internal/alert-judge/testing/alert-bench";
+import { allRoutes } from "@aether/core/internal/api/routes";
+import type { Command, Rejection } from "@aether/core/internal/kernel/command";
+import {
+  NotificationDelivered,
+  NotificationOrdered,
+  ReceiverTested,
+  ReceiverTestRequested,
+} from "@aether/core/internal/receiver/events";
+import { SetReceiver } from "@aether/core/internal/receiver/commands";
+import { spec } from "@aether/core/internal/receiver/testing/samples";
 import { beforeEach, expect, it } from "vitest";
 import { commands, groups } from "../commands.ts";
 import type { Api } from "../context/api.ts";

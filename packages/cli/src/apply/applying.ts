@@ -1,5 +1,5 @@
 /** What one run of `aether cluster apply` works with, and the members that it asks. */
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ClusterPlan, KnownSecrets } from "../provision/cluster-plan.ts";
 import { viewCluster } from "../members/members.ts";
 import type { Api, MemberAnswer } from "../context/api.ts";

@@ -1,7 +1,7 @@
 /** The token of the backups' remote goes to each member by itself: it is in no log. */
 import { value as reveal, type Redacted } from "effect/Redacted";
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { Difference } from "@aether/core/config/changes";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Difference } from "@aether/core/internal/config/changes";
 import { missingSecrets, remoteOf } from "../provision/cluster-plan.ts";
 import { clusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";

@@ -1,8 +1,8 @@
 /** What a cluster file says otherwise than the cluster that runs, and what becomes of it, in words. */
-import { compareConfigurations, type Change, type Difference } from "@aether/core/config/changes";
-import { withMemberRoles } from "@aether/core/config/member-roles";
+import { compareConfigurations, type Change, type Difference } from "@aether/core/internal/config/changes";
+import { withMemberRoles } from "@aether/core/internal/config/member-roles";
 import type { ClusterPlan } from "../provision/cluster-plan.ts";
-import { configurationInForce } from "@aether/core/cluster-rules/configure";
+import { configurationInForce } from "@aether/core/internal/cluster-rules/configure";
 import type { ClusterAnswer } from "../context/api.ts";
 import { renderTable } from "../shell/table.ts";
 

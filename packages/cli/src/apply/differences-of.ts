@@ -2,8 +2,8 @@
  * What a file says otherwise than a cluster that was made from here: by the cluster's own row, or by this computer's record when no member
  * answers.
  */
-import { apiPaths } from "@aether/core/api/client-paths";
-import { compareConfigurations, type Difference } from "@aether/core/config/changes";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { compareConfigurations, type Difference } from "@aether/core/internal/config/changes";
 import { planFor, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Journal } from "../home/journal.ts";
 import type { ClusterAnswer } from "../context/api.ts";

@@ -1,7 +1,7 @@
 /** A change of `[members]` in a running cluster. On machines the members act on it by themselves. */
-import { isMemberName } from "@aether/core/agent/state";
-import type { Difference } from "@aether/core/config/changes";
-import { memberRolesIn, memberRolesLevel } from "@aether/core/config/member-roles";
+import { isMemberName } from "@aether/core/internal/agent/state";
+import type { Difference } from "@aether/core/internal/config/changes";
+import { memberRolesIn, memberRolesLevel } from "@aether/core/internal/config/member-roles";
 import type { ClusterAnswer } from "../context/api.ts";
 import { readAgents, refuseLoss, refuseWithoutAgents } from "../provision/agents.ts";
 import { closeMemberEntrances, openLocalEntrances } from "../provision/member-entrances.ts";

@@ -1,6 +1,6 @@
 /** The configurations to send, one after the other: more than one only where Raft's timing must not change at once. */
-import { memberSettingsOf } from "@aether/core/config/member-settings";
-import { timingSteps, type RaftTiming } from "@aether/core/config/raft-timing";
+import { memberSettingsOf } from "@aether/core/internal/config/member-settings";
+import { timingSteps, type RaftTiming } from "@aether/core/internal/config/raft-timing";
 
 /** All that is wanted, with each timing that lies on the way to its own. Both are configurations as the cluster's row has them. */
 export function stepsTo(now: unknown, wanted: unknown): readonly unknown[] {

@@ -1,10 +1,10 @@
 /** Artifacts as other commands need them: from a local file, or by name. */
 import { stat } from "node:fs/promises";
 import { basename } from "node:path";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { artifactBytesMax, shortDigest, tagOfFile } from "@aether/core/artifact/names";
-import type { ArtifactShown } from "@aether/core/artifact/routes";
-import { digestOfFile, partsOfFile, proofOfFile } from "@aether/node/agent/artifact-folder";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { artifactBytesMax, shortDigest, tagOfFile } from "@aether/core/internal/artifact/names";
+import type { ArtifactShown } from "@aether/core/internal/artifact/routes";
+import { digestOfFile, partsOfFile, proofOfFile } from "@aether/node/internal/agent/artifact-folder";
 import type { Connection } from "../context/connection.ts";
 import { ownTenant } from "../identity/person.ts";
 import { bytesText } from "../node/profile.ts";

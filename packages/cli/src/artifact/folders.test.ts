@@ -14,12 +14,12 @@ import {
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { zstdCompressSync } from "node:zlib";
-import { tagOfFile } from "@aether/core/artifact/names";
-import { parseWorkloadFile } from "@aether/core/workload-file/parse";
-import { toSpec } from "@aether/core/workload-file/to-spec";
-import { EntryGuard, unpackLimits, type Entry } from "@aether/node/agent/archive/entries";
-import { readArchive } from "@aether/node/agent/archive/read";
-import { unpack } from "@aether/node/agent/archive/unpack";
+import { tagOfFile } from "@aether/core/internal/artifact/names";
+import { parseWorkloadFile } from "@aether/core/internal/workload-file/parse";
+import { toSpec } from "@aether/core/internal/workload-file/to-spec";
+import { EntryGuard, unpackLimits, type Entry } from "@aether/node/internal/agent/archive/entries";
+import { readArchive } from "@aether/node/internal/agent/archive/read";
+import { unpack } from "@aether/node/internal/agent/archive/unpack";
 import { afterAll, describe, expect, it } from "vitest";
 import type { Failure } from "../shell/failure.ts";
 import { readWorkloadFile } from "../workload/file.ts";

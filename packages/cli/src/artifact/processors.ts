@@ -1,6 +1,6 @@
-import type { Sample } from "@aether/core/agent/routes";
-import { samplesMax } from "@aether/core/agent/sample-limit";
-import { apiPaths } from "@aether/core/api/client-paths";
+import type { Sample } from "@aether/core/internal/agent/routes";
+import { samplesMax } from "@aether/core/internal/agent/sample-limit";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Api } from "../context/api.ts";
 import { readActiveAgents } from "../node/roster.ts";
 import { Failure } from "../shell/failure.ts";

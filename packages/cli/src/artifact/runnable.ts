@@ -1,9 +1,9 @@
 /** Refuses an artifact that no node could run, while the user still has the file in hand. */
 import { createReadStream } from "node:fs";
 import { posix } from "node:path";
-import { isArchive, isPackedFolder } from "@aether/core/workload-spec/archives";
-import type { Template } from "@aether/core/workload-spec/spec";
-import { UnfitArchive } from "@aether/node/agent/archive/entries";
+import { isArchive, isPackedFolder } from "@aether/core/internal/workload-spec/archives";
+import type { Template } from "@aether/core/internal/workload-spec/spec";
+import { UnfitArchive } from "@aether/node/internal/agent/archive/entries";
 import { usage, type Failure } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 
@@ -78,7 +78,7 @@ function scriptPath({ command }: Template): string | undefined {
 /** Reads all entries, so that what the node would refuse is refused here. */
 async function programInArchive(template: Template, file: string, program: string | undefined): Promise<Program | undefined> {
   const path = program ?? scriptPath(template);
-  const { readArchive } = await import("@aether/node/agent/archive/read");
+  const { readArchive } = await import("@aether/node/internal/agent/archive/read");
   const name = template.artifact?.name ?? "";
   const leadsToIt = (other: string): boolean => `${path}/`.startsWith(`${other}/`);
   const seen: { head?: string; mode?: number; isLinked?: true; isThere?: true; deeper?: string } = {};

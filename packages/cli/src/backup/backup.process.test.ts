@@ -2,7 +2,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { spawn } from "node-pty";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { connectContext } from "../context/connection.ts";
 import { chooseContext, readContexts } from "../context/contexts.ts";
 import type { BackupsAnswer, BackupTaken, RestoreAnswer, RestorePlan, SettingsAnswer } from "../context/api.ts";

@@ -1,8 +1,8 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { lockPath } from "@aether/store/log/folder";
-import { lockFolder } from "@aether/store/log/level";
+import { lockPath } from "@aether/store/internal/log/folder";
+import { lockFolder } from "@aether/store/internal/log/level";
 import type { BackupsAnswer, BackupTaken } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";
 import { expectExit } from "../testing/expect-exit.ts";

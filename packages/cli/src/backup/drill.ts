@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { connect } from "../context/connection.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { counted } from "../shell/counted.ts";

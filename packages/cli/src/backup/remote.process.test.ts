@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { chmodSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { serveGit, type GitServer } from "@aether/store/git/testing/git-server";
+import { serveGit, type GitServer } from "@aether/store/internal/git/testing/git-server";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { BackupTaken } from "../context/api.ts";
 import { exit } from "../shell/failure.ts";

@@ -1,5 +1,5 @@
 /** Progress of a restore that the cluster was asked for in another request: its row says how far it is, the feed which row. */
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Api, RestorationAnswer } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";

@@ -1,8 +1,8 @@
 import { chmodSync, cpSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { BackedUp } from "@aether/store/backup/testing/backed-up";
-import { serveGit } from "@aether/store/git/testing/git-server";
+import { BackedUp } from "@aether/store/internal/backup/testing/backed-up";
+import { serveGit } from "@aether/store/internal/git/testing/git-server";
 import type { EntryAnswer, MemberAnswer, SettingsAnswer } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";
 import { readContexts } from "../context/contexts.ts";

@@ -1,15 +1,15 @@
 /** What the cluster of a backup had and a new one lacks, each with the command that brings it back. */
-import type { Profile } from "@aether/core/agent-token/profile";
-import type { Desired } from "@aether/core/agent/events";
-import { isBoundAgent } from "@aether/core/agent/restore";
-import { isMemberName } from "@aether/core/agent/state";
-import type { WantedThing } from "@aether/core/backup/thing-files";
-import { defaultSettings, type EntranceSettings } from "@aether/core/entrance/settings";
-import { isMachineDrain, isRebootDrain } from "@aether/core/node/borrowed-drain";
-import type { LooseEnd } from "@aether/core/restore-report/goes-on";
-import { quoted } from "@aether/core/text/shell-quote";
-import { writerOf, type VolumeRow } from "@aether/core/volume/state";
-import { isShared } from "@aether/core/workload-spec/storage";
+import type { Profile } from "@aether/core/internal/agent-token/profile";
+import type { Desired } from "@aether/core/internal/agent/events";
+import { isBoundAgent } from "@aether/core/internal/agent/restore";
+import { isMemberName } from "@aether/core/internal/agent/state";
+import type { WantedThing } from "@aether/core/internal/backup/thing-files";
+import { defaultSettings, type EntranceSettings } from "@aether/core/internal/entrance/settings";
+import { isMachineDrain, isRebootDrain } from "@aether/core/internal/node/borrowed-drain";
+import type { LooseEnd } from "@aether/core/internal/restore-report/goes-on";
+import { quoted } from "@aether/core/internal/text/shell-quote";
+import { writerOf, type VolumeRow } from "@aether/core/internal/volume/state";
+import { isShared } from "@aether/core/internal/workload-spec/storage";
 import { timeFlags } from "../routes/entrance-settings.ts";
 import { counted } from "../shell/counted.ts";
 

@@ -1,10 +1,10 @@
 /** The end of step 12 where the members run workloads: their agents are on duty, and their entrances are reached from here. */
-import { dialFromHere } from "@aether/cloud/hosts/port-checks";
-import { machineOf, zonesOf } from "@aether/cloud/machine";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { memberRolesIn, memberRolesLevel } from "@aether/core/config/member-roles";
-import type { EntranceShown } from "@aether/core/entrance/routes";
-import { addressText, parseAddress } from "@aether/core/kernel/address";
+import { dialFromHere } from "@aether/cloud/internal/hosts/port-checks";
+import { machineOf, zonesOf } from "@aether/cloud/internal/machine";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { memberRolesIn, memberRolesLevel } from "@aether/core/internal/config/member-roles";
+import type { EntranceShown } from "@aether/core/internal/entrance/routes";
+import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
 import type { ClusterAnswer } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";
 import { dialOf, type JournalNode } from "../home/journal.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { registry } from "@aether/core/registry";
-import { readyCluster } from "@aether/core/testing/rules-bench";
+import { registry } from "@aether/core/internal/registry";
+import { readyCluster } from "@aether/core/internal/testing/rules-bench";
 import type { Api } from "../context/api.ts";
 import { nounsOfThePlace, nounsRead, readWorld } from "./new-world.ts";
 

@@ -1,7 +1,7 @@
 /** The rows of a cluster that is being made, as far as a backup's things take their place. */
-import { MemoryWorld } from "@aether/core/kernel/memory-world";
-import type { Stored, World } from "@aether/core/kernel/world";
-import { registry } from "@aether/core/registry";
+import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
+import type { Stored, World } from "@aether/core/internal/kernel/world";
+import { registry } from "@aether/core/internal/registry";
 import type { Api } from "../context/api.ts";
 import { listItems } from "../context/list-items.ts";
 import { settingsRoute } from "../settings/setting.ts";

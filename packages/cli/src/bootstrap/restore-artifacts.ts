@@ -1,11 +1,11 @@
 /** Brings the bytes of a backup's artifacts into a new cluster, which has their rows already. */
 import { dirname } from "node:path";
-import { tagText } from "@aether/core/artifact/names";
-import { isDesiredArtifact } from "@aether/core/artifact/restore";
-import type { WantedThing } from "@aether/core/backup/thing-files";
-import { ArtifactFolder, inParts, partsOfFile } from "@aether/node/agent/artifact-folder";
-import { remoteSource, type SizedArtifact } from "@aether/node/artifacts/remote";
-import type { Remote } from "@aether/store/git/remote";
+import { tagText } from "@aether/core/internal/artifact/names";
+import { isDesiredArtifact } from "@aether/core/internal/artifact/restore";
+import type { WantedThing } from "@aether/core/internal/backup/thing-files";
+import { ArtifactFolder, inParts, partsOfFile } from "@aether/node/internal/agent/artifact-folder";
+import { remoteSource, type SizedArtifact } from "@aether/node/internal/artifacts/remote";
+import type { Remote } from "@aether/store/internal/git/remote";
 import { transferTo } from "../artifact/transfer.ts";
 import type { Api } from "../context/api.ts";
 import type { Bootstrap } from "../provision/steps.ts";

@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { make as redact, value as reveal } from "effect/Redacted";
 import { expect, it } from "vitest";
-import { makeJoins } from "@aether/node/enrolment/joins";
-import { enrol } from "@aether/node/enrolment/provisioner";
-import { freePort } from "@aether/node/testing/cluster-harness";
-import { openMachineRoom } from "@aether/node/testing/machine-room";
+import { makeJoins } from "@aether/node/internal/enrolment/joins";
+import { enrol } from "@aether/node/internal/enrolment/provisioner";
+import { freePort } from "@aether/node/internal/testing/cluster-harness";
+import { openMachineRoom } from "@aether/node/internal/testing/machine-room";
 import { bundleFiles } from "./bundle-files.ts";
 import { writeTarball } from "./tarball.ts";
 

@@ -1,8 +1,8 @@
 /** The bundle that travels over a login. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import type { Host } from "@aether/core/config/hosts-settings";
-import { sha256Of } from "@aether/node/release/archive";
+import type { Host } from "@aether/core/internal/config/hosts-settings";
+import { sha256Of } from "@aether/node/internal/release/archive";
 import { makeBundle } from "./bundle.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { unreadable } from "../shell/text-file.ts";

@@ -1,8 +1,8 @@
 /** `aether chassis list|show`. */
-import { GroupName } from "@aether/core/agent-token/profile";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { rangesText } from "@aether/core/chassis/ranges";
-import type { ChassisShown } from "@aether/core/chassis/routes";
+import { GroupName } from "@aether/core/internal/agent-token/profile";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { rangesText } from "@aether/core/internal/chassis/ranges";
+import type { ChassisShown } from "@aether/core/internal/chassis/routes";
 import type { Api } from "../context/api.ts";
 import { withFeature } from "../context/with-feature.ts";
 import type { Run } from "../shell/command.ts";

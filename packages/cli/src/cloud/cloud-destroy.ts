@@ -1,8 +1,8 @@
 /** Ends a cluster in a cloud, from its journal or its file and credentials alone: nothing that costs money is left. */
-import { clusterLabels, labelKeys } from "@aether/cloud/labels";
-import type { CloudProvider, Instance, Labels, ManagedCertificate } from "@aether/cloud/provider";
-import { sweepInstances } from "@aether/cloud/sweep";
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
+import { clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
+import type { CloudProvider, Instance, Labels, ManagedCertificate } from "@aether/cloud/internal/provider";
+import { sweepInstances } from "@aether/cloud/internal/sweep";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { provider } from "../provider/provider-call.ts";
 import { counted } from "../shell/counted.ts";
 import { exit, Failure } from "../shell/failure.ts";

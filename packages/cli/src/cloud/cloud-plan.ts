@@ -1,12 +1,12 @@
 /** What a bootstrap in a cloud would make: each machine as the vendor would be asked for it, and an estimate of what bills. */
 import { make as redact, value as reveal } from "effect/Redacted";
-import { bookedLabels, instanceName } from "@aether/cloud/derivation";
-import { clusterLabels, labelKeys } from "@aether/cloud/labels";
-import { machineOf, zonesOf } from "@aether/cloud/machine";
-import type { CloudProvider, InstanceSpec, Labels, MachineSpec } from "@aether/cloud/provider";
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
-import { memberRolesIn } from "@aether/core/config/member-roles";
-import { makeJoins } from "@aether/node/enrolment/joins";
+import { bookedLabels, instanceName } from "@aether/cloud/internal/derivation";
+import { clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
+import { machineOf, zonesOf } from "@aether/cloud/internal/machine";
+import type { CloudProvider, InstanceSpec, Labels, MachineSpec } from "@aether/cloud/internal/provider";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { memberRolesIn } from "@aether/core/internal/config/member-roles";
+import { makeJoins } from "@aether/node/internal/enrolment/joins";
 import { planToBootstrap, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Journal } from "../home/journal.ts";
 import { provider } from "../provider/provider-call.ts";

@@ -1,6 +1,6 @@
 /** Step 3 of a bootstrap in a cloud: what `aether cloud check` calls NO is refused before the first machine is made. */
-import type { CloudProvider } from "@aether/cloud/provider";
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
+import type { CloudProvider } from "@aether/cloud/internal/provider";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Journal } from "../home/journal.ts";
 import type { Did } from "../provision/steps.ts";

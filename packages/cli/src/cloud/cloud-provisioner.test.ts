@@ -1,9 +1,9 @@
 import { fail, succeed } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import { expect, it } from "vitest";
-import type { InstanceSpec } from "@aether/cloud/provider";
-import { cloudSettingsOf } from "@aether/core/config/cloud-settings";
-import { readUserData } from "@aether/node/enrolment/user-data";
+import type { InstanceSpec } from "@aether/cloud/internal/provider";
+import { cloudSettingsOf } from "@aether/core/internal/config/cloud-settings";
+import { readUserData } from "@aether/node/internal/enrolment/user-data";
 import type { Identity } from "../provision/identity.ts";
 import type { Bootstrap } from "../provision/steps.ts";
 import { makeCloudProvisioner } from "./cloud-provisioner.ts";

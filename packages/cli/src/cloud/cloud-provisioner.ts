@@ -1,13 +1,13 @@
 /** Steps 5 to 7 and 11 of a bootstrap whose nodes are machines in a cloud. */
-import { AdoptInstance } from "@aether/core/instance/commands";
+import { AdoptInstance } from "@aether/core/internal/instance/commands";
 import { make as redact } from "effect/Redacted";
-import { readIfThere } from "@aether/cloud/local/durable-file";
-import { forwardedEnv } from "@aether/cloud/forwarded-env";
-import { machineOf } from "@aether/cloud/machine";
-import type { InstanceId } from "@aether/cloud/provider";
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
-import { memberRolesIn } from "@aether/core/config/member-roles";
-import { makeJoins, type Joins } from "@aether/node/enrolment/joins";
+import { readIfThere } from "@aether/cloud/internal/local/durable-file";
+import { forwardedEnv } from "@aether/cloud/internal/forwarded-env";
+import { machineOf } from "@aether/cloud/internal/machine";
+import type { InstanceId } from "@aether/cloud/internal/provider";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { memberRolesIn } from "@aether/core/internal/config/member-roles";
+import { makeJoins, type Joins } from "@aether/node/internal/enrolment/joins";
 import type { Identity } from "../provision/identity.ts";
 import type { Provisioner } from "../provision/provisioner.ts";
 import { submit } from "../provision/form.ts";

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { labelKeys } from "@aether/cloud/labels";
-import type { InstanceId } from "@aether/cloud/provider";
-import { parseClusterFile } from "@aether/core/config/cluster-file";
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
+import { labelKeys } from "@aether/cloud/internal/labels";
+import type { InstanceId } from "@aether/cloud/internal/provider";
+import { parseClusterFile } from "@aether/core/internal/config/cluster-file";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { KnownClusters } from "./known-clusters.ts";
 import { whyOrphan } from "./orphans.ts";
 import { placeAfter, placesFor } from "./places.ts";

@@ -1,5 +1,5 @@
 /** Scaling in a cloud: the leader makes and removes the machines; this follows what the log says of them. */
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Scaling } from "../provision/scaling.ts";
 import type { Api, InstanceAnswer, InstancesAnswer } from "../context/api.ts";
 import { findNode } from "../members/row.ts";

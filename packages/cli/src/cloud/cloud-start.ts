@@ -1,11 +1,11 @@
 /** Step 7 in a cloud: machines run, have an address, are told who they are, and answer as daemons. */
 import { minutes } from "effect/Duration";
-import { clusterLabels, labelKeys } from "@aether/cloud/labels";
-import { reachableAt } from "@aether/cloud/machine";
-import type { Instance } from "@aether/cloud/provider";
-import { parseAddress } from "@aether/core/kernel/address";
-import type { Joins } from "@aether/node/enrolment/joins";
-import { enrol, EnrolmentFailed } from "@aether/node/enrolment/provisioner";
+import { clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
+import { reachableAt } from "@aether/cloud/internal/machine";
+import type { Instance } from "@aether/cloud/internal/provider";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import type { Joins } from "@aether/node/internal/enrolment/joins";
+import { enrol, EnrolmentFailed } from "@aether/node/internal/enrolment/provisioner";
 import { contextFor, type Identity } from "../provision/identity.ts";
 import { dialOf, type JournalNode } from "../home/journal.ts";
 import { caFile } from "../identity/pki.ts";

@@ -2,9 +2,9 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
-import { FakeHetzner } from "@aether/cloud/testing/hetzner/fake";
-import { fakeDefaults } from "@aether/cloud/testing/hetzner/options";
-import { noMachines, type Machines } from "@aether/cloud/testing/machines";
+import { FakeHetzner } from "@aether/cloud/internal/testing/hetzner/fake";
+import { fakeDefaults } from "@aether/cloud/internal/testing/hetzner/options";
+import { noMachines, type Machines } from "@aether/cloud/internal/testing/machines";
 import { exit } from "../shell/failure.ts";
 import { expectExit } from "../testing/expect-exit.ts";
 import type { Running } from "../testing/operator.ts";

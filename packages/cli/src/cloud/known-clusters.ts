@@ -1,8 +1,8 @@
 /** Which clusters this computer knows, by journals and contexts, and which machines those that answer call their own. */
 import { readdir } from "node:fs/promises";
-import { errnoOf } from "@aether/cloud/local/durable-file";
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
+import { errnoOf } from "@aether/cloud/internal/local/durable-file";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { readJournal } from "../home/journal.ts";
 import type { InstancesAnswer } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";

@@ -4,7 +4,7 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { describe, it } from "vitest";
-import type { Machines } from "@aether/cloud/testing/machines";
+import type { Machines } from "@aether/cloud/internal/testing/machines";
 import type { StatusView } from "../cluster/status.ts";
 import { CloudStage } from "../testing/cloud-stage.ts";
 import { aws, azure, gcp, hetzner, type Vendor } from "../testing/cloud-vendors.ts";

@@ -1,10 +1,10 @@
 /** `aether cloud orphans`: instances with Aether's labels that no cluster known here claims. They cost money, and nobody looks after them. */
-import { agentRole, carries, labelKeys } from "@aether/cloud/labels";
-import { reachableAt } from "@aether/cloud/machine";
-import type { Instance } from "@aether/cloud/provider";
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
-import { parseAddress } from "@aether/core/kernel/address";
-import { lookAtAddress } from "@aether/node/client/look-at-address";
+import { agentRole, carries, labelKeys } from "@aether/cloud/internal/labels";
+import { reachableAt } from "@aether/cloud/internal/machine";
+import type { Instance } from "@aether/cloud/internal/provider";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { lookAtAddress } from "@aether/node/internal/client/look-at-address";
 import { someNames } from "../provision/agents.ts";
 import { readClusterFile } from "../provision/cluster-plan.ts";
 import { provider } from "../provider/provider-call.ts";

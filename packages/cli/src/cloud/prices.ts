@@ -3,8 +3,8 @@
  * public price pages showed them in early 2025. Prices differ by region and leave out disks, traffic, taxes and discounts. What is on neither
  * is unknown.
  */
-import type { CloudProvider } from "@aether/cloud/provider";
-import type { CloudName } from "@aether/core/config/cloud-settings";
+import type { CloudProvider } from "@aether/cloud/internal/provider";
+import type { CloudName } from "@aether/core/internal/config/cloud-settings";
 import { attempt } from "../provider/provider-call.ts";
 
 interface PriceList {

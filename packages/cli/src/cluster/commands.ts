@@ -1,5 +1,5 @@
 /** `aether cluster …`, as data. */
-import { providers } from "@aether/core/kernel/grammar";
+import { providers } from "@aether/core/internal/kernel/grammar";
 import type { CommandSpec } from "../shell/command.ts";
 import { allOutputs, ignoreCheck, tableAndJson, timeout } from "../shell/flags.ts";
 

@@ -1,7 +1,7 @@
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { clusterLabels } from "@aether/cloud/labels";
-import type { CloudProvider } from "@aether/cloud/provider";
+import { clusterLabels } from "@aether/cloud/internal/labels";
+import type { CloudProvider } from "@aether/cloud/internal/provider";
 import { readClusterFile } from "../provision/cluster-plan.ts";
 import { readJournal, writeJournal, type Journal } from "../home/journal.ts";
 import type { Doom, Doomed } from "../cloud/cloud-destroy.ts";
@@ -17,7 +17,7 @@ import { follow } from "../shell/progress.ts";
 import { printable } from "../shell/printable.ts";
 import { printResult } from "../shell/result.ts";
 import type { Shell } from "../shell/shell.ts";
-import { readIfThere } from "@aether/cloud/local/durable-file";
+import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { localAgentProvider, localProvider, withClusterLock } from "../provider/local-cluster.ts";
 import { provider } from "../provider/provider-call.ts";
 import { countDoomedAgents } from "./doomed-agents.ts";

@@ -1,8 +1,8 @@
 /** What `aether cluster destroy` learns of the agents, if a member still answers. */
-import type { ManagedAgentsAnswer } from "@aether/core/instance/managed-agent-routes";
-import { isMemberName } from "@aether/core/agent/state";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { cloudSettingsOf } from "@aether/core/config/cloud-settings";
+import type { ManagedAgentsAnswer } from "@aether/core/internal/instance/managed-agent-routes";
+import { isMemberName } from "@aether/core/internal/agent/state";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { cloudSettingsOf } from "@aether/core/internal/config/cloud-settings";
 import { connectContext } from "../context/connection.ts";
 import { contextOfCluster, readContexts } from "../context/contexts.ts";
 import type { Journal } from "../home/journal.ts";

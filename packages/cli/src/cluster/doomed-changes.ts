@@ -1,5 +1,5 @@
 /** What `aether cluster destroy` would lose although backups stay: the changes since the newest of those. */
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { BackupPlan, BackupsAnswer } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";
 import { contextOfCluster, readContexts } from "../context/contexts.ts";

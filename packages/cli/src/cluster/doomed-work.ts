@@ -1,5 +1,5 @@
 /** The workloads and volumes that `aether cluster destroy` names in its question, if a member still answers. */
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { connectContext } from "../context/connection.ts";
 import { contextOfCluster, readContexts } from "../context/contexts.ts";
 import { Failure } from "../shell/failure.ts";

@@ -1,7 +1,7 @@
 /** Certificates that end within a month, for `aether cluster status`. Those that renew do so long before, so each of these needs somebody. */
-import { dayMs, loginIdOf } from "@aether/core/operator/person";
+import { dayMs, loginIdOf } from "@aether/core/internal/operator/person";
 import { readFile } from "node:fs/promises";
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { OperatorsAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { bootstrapPeople } from "../context/renewal.ts";

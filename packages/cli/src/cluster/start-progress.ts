@@ -1,5 +1,5 @@
 /** Whether members that are waited for get anywhere: a large data folder takes minutes to load, and a stuck member never ends. */
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { MemberAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { Failure } from "../shell/failure.ts";

@@ -1,9 +1,9 @@
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { DisruptionShown } from "@aether/core/disruption-rules/routes";
-import type { FenceShown } from "@aether/core/fence/shapes";
-import { dutyWord } from "@aether/core/node/transitions";
-import type { RotationShown } from "@aether/core/rotation/routes";
-import { isRunning } from "@aether/core/rotation/transitions";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { DisruptionShown } from "@aether/core/internal/disruption-rules/routes";
+import type { FenceShown } from "@aether/core/internal/fence/shapes";
+import { dutyWord } from "@aether/core/internal/node/transitions";
+import type { RotationShown } from "@aether/core/internal/rotation/routes";
+import { isRunning } from "@aether/core/internal/rotation/transitions";
 import { renderAgents } from "./agents-text.ts";
 import { renderBackups, type BackupsView } from "./backups-text.ts";
 import { renderFleet } from "../cloud/fleet-text.ts";

@@ -1,5 +1,5 @@
 /** The line of `aether cluster status` about workloads. */
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Api } from "../context/api.ts";
 import { orNull } from "../placement/read.ts";
 import { paintState } from "../placement/text.ts";

@@ -1,6 +1,6 @@
 /** `aether __complete KIND [TYPED]`: the names that exist, one a line. Whatever goes wrong, it prints less and never fails: it runs on a TAB. */
-import { apiPaths } from "@aether/core/api/client-paths";
-import { eventCatalog } from "@aether/core/catalog";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { eventCatalog } from "@aether/core/internal/catalog";
 import { shortCommit } from "../repository/commit-text.ts";
 import type { Api, BackupsAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";

@@ -1,11 +1,11 @@
 /** An access file: all that a person needs to use a cluster from another computer. See docs/internals/identity.md. */
 import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { open, rm } from "node:fs/promises";
-import { errnoOf } from "@aether/cloud/local/durable-file";
-import { parseAddress } from "@aether/core/kernel/address";
-import { clusterName } from "@aether/core/kernel/grammar";
-import { decodeText, type DecodedText } from "@aether/core/text/decode-text";
-import { quoted } from "@aether/core/text/shell-quote";
+import { errnoOf } from "@aether/cloud/internal/local/durable-file";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { clusterName } from "@aether/core/internal/kernel/grammar";
+import { decodeText, type DecodedText } from "@aether/core/internal/text/decode-text";
+import { quoted } from "@aether/core/internal/text/shell-quote";
 import { certificateOf, personOf, type Person } from "../identity/person.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import { faultText } from "../shell/machine-fault.ts";

@@ -1,5 +1,5 @@
 /** From a context to an open connection: flags, environment and files in their order of precedence. */
-import { parseAddress } from "@aether/core/kernel/address";
+import { parseAddress } from "@aether/core/internal/kernel/address";
 import { exit, Failure } from "../shell/failure.ts";
 import type { Invocation } from "../shell/command.ts";
 import type { Shell } from "../shell/shell.ts";

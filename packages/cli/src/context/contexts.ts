@@ -1,8 +1,8 @@
 /** Contexts: which cluster a command talks to, at which endpoints, as whom. Kept in `$AETHER_HOME/config.toml`, mode 0600. */
 import { rm } from "node:fs/promises";
 import { dirname } from "node:path";
-import { writeDurably } from "@aether/cloud/local/durable-file";
-import { decodeToml, parseTomlText } from "@aether/core/config/toml-text";
+import { writeDurably } from "@aether/cloud/internal/local/durable-file";
+import { decodeToml, parseTomlText } from "@aether/core/internal/config/toml-text";
 import { stringify } from "smol-toml";
 import { exit, Failure } from "../shell/failure.ts";
 import { suggest } from "../shell/suggest.ts";

@@ -1,9 +1,9 @@
 /** The files of a context, read and judged: a member that refuses a certificate hangs up without saying why. */
-import { addLine, loginIdOf } from "@aether/core/operator/person";
+import { addLine, loginIdOf } from "@aether/core/internal/operator/person";
 import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { isValidAt, validityOf } from "@aether/node/identity/validity";
+import { isValidAt, validityOf } from "@aether/node/internal/identity/validity";
 import { certificateOf, personOf, readPerson, type Person } from "../identity/person.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { momentText } from "../shell/moment.ts";

@@ -2,10 +2,10 @@
 import { randomUUID, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { writeDurably } from "@aether/cloud/local/durable-file";
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { MovedAnswer } from "@aether/core/rotation/routes";
-import { caPin, casIn, issuerIn } from "@aether/node/identity/ca-bundle";
+import { writeDurably } from "@aether/cloud/internal/local/durable-file";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { MovedAnswer } from "@aether/core/internal/rotation/routes";
+import { caPin, casIn, issuerIn } from "@aether/node/internal/identity/ca-bundle";
 import type { Context } from "./contexts.ts";
 import { openHttpsApi, type Credentials } from "./https-api.ts";
 

@@ -1,9 +1,9 @@
 /** The {@link Api} over the HTTP client that programs use: what is a value there, a refusal or silence, ends a command here. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Rejection } from "@aether/core/kernel/command";
-import { authoritiesHeader } from "@aether/core/rotation/transitions";
-import { openHttpClient, type HttpAnswer, type HttpClient } from "@aether/node/client/http-client";
-import { clientTls, type TlsMaterial } from "@aether/node/identity/tls";
+import type { Rejection } from "@aether/core/internal/kernel/command";
+import { authoritiesHeader } from "@aether/core/internal/rotation/transitions";
+import { openHttpClient, type HttpAnswer, type HttpClient } from "@aether/node/internal/client/http-client";
+import { clientTls, type TlsMaterial } from "@aether/node/internal/identity/tls";
 import { exit, Failure, refused } from "../shell/failure.ts";
 import type { Api, CallOptions, EntryAnswer } from "./api.ts";
 

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { writeDurably } from "@aether/cloud/local/durable-file";
+import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { readPerson } from "../identity/person.ts";
 import type { Invocation, Run } from "../shell/command.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";

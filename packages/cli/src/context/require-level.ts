@@ -1,4 +1,4 @@
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { exit, Failure } from "../shell/failure.ts";
 import type { Api } from "./api.ts";
 

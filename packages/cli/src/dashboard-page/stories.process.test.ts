@@ -1,9 +1,9 @@
 /** The stories of docs/dashboard.md, in Chromium on one real cluster. `npm run screenshots` also writes that page's pictures. */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { dashboardOriginOf } from "@aether/core/dashboard/protocol";
-import { quoted } from "@aether/core/text/shell-quote";
-import { serveLargeFleet } from "@aether/node/dashboard-page/testing/large-fleet";
+import { dashboardOriginOf } from "@aether/core/internal/dashboard/protocol";
+import { quoted } from "@aether/core/internal/text/shell-quote";
+import { serveLargeFleet } from "@aether/node/internal/dashboard-page/testing/large-fleet";
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { chromiumPath, openBrowser } from "../deploy/testing/browser.ts";

@@ -1,12 +1,12 @@
 /** Carries each connection of a browser from loopback to any member that answers. The member checks everything that comes through. */
 import { once } from "node:events";
 import { createServer, type AddressInfo, type Socket } from "node:net";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { reasons, reject, type Rejection } from "@aether/core/kernel/command";
-import { openHop } from "@aether/node/client/open-hop";
-import { tunnelStream } from "@aether/node/client/tunnel-stream";
-import { refuseUpgrade } from "@aether/node/http/problem";
-import { clientTls } from "@aether/node/identity/tls";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { reasons, reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { openHop } from "@aether/node/internal/client/open-hop";
+import { tunnelStream } from "@aether/node/internal/client/tunnel-stream";
+import { refuseUpgrade } from "@aether/node/internal/http/problem";
+import { clientTls } from "@aether/node/internal/identity/tls";
 import type { WebSocket } from "ws";
 import type { Context } from "../context/contexts.ts";
 import { readCredentials } from "../context/credentials.ts";

@@ -2,10 +2,10 @@
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { dashboardOriginOf, linkMs, linkOf, ttlMsMax } from "@aether/core/dashboard/protocol";
-import type { LinkAnswer, LinkRequest } from "@aether/core/dashboard/routes";
-import { personRoles } from "@aether/core/operator/person";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { dashboardOriginOf, linkMs, linkOf, ttlMsMax } from "@aether/core/internal/dashboard/protocol";
+import type { LinkAnswer, LinkRequest } from "@aether/core/internal/dashboard/routes";
+import { personRoles } from "@aether/core/internal/operator/person";
 import type { Connection } from "../context/connection.ts";
 import { withFeature } from "../context/with-feature.ts";
 import { hasBrowser, openBrowser } from "../login/browser-flow.ts";

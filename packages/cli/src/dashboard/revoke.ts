@@ -1,6 +1,6 @@
 /** `aether dashboard session revoke`. */
 import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Connection } from "../context/connection.ts";
 import { withFeature } from "../context/with-feature.ts";
 import type { Run } from "../shell/command.ts";

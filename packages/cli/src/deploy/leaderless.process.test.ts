@@ -5,12 +5,12 @@ import { request as requestSecurely } from "node:https";
 import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, it } from "vitest";
-import type { EntranceShown } from "@aether/core/entrance/routes";
-import { ProxyFolder } from "@aether/node/agent/entrance/proxy-folder";
-import { get } from "@aether/node/agent/entrance/testing/instance";
-import { runPath } from "@aether/node/agent/runtime/launcher";
-import { signalGroup } from "@aether/node/agent/runtime/processes";
-import { textIn } from "@aether/node/agent/telemetry/reading";
+import type { EntranceShown } from "@aether/core/internal/entrance/routes";
+import { ProxyFolder } from "@aether/node/internal/agent/entrance/proxy-folder";
+import { get } from "@aether/node/internal/agent/entrance/testing/instance";
+import { runPath } from "@aether/node/internal/agent/runtime/launcher";
+import { signalGroup } from "@aether/node/internal/agent/runtime/processes";
+import { textIn } from "@aether/node/internal/agent/telemetry/reading";
 import { ShiftedClock } from "../testing/shifted-clock.ts";
 import { Site } from "./testing/site.ts";
 

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Run } from "../shell/command.ts";
 import { confirmByName } from "../shell/confirm.ts";
 import { exit } from "../shell/failure.ts";

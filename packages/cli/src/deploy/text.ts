@@ -1,8 +1,14 @@
 /** Deployments in words. */
-import type { DeploymentShown, DeploymentSummary, DeployPlan, ServiceShown, SideShown } from "@aether/core/application/shapes";
-import type { Counts, Judgement } from "@aether/core/deployment/judge";
-import { isFinal } from "@aether/core/deployment/transitions";
-import type { Step } from "@aether/core/release/rollout";
+import type {
+  DeploymentShown,
+  DeploymentSummary,
+  DeployPlan,
+  ServiceShown,
+  SideShown,
+} from "@aether/core/internal/application/shapes";
+import type { Counts, Judgement } from "@aether/core/internal/deployment/judge";
+import { isFinal } from "@aether/core/internal/deployment/transitions";
+import type { Step } from "@aether/core/internal/release/rollout";
 import { jobPlanLine } from "./jobs.ts";
 import { counted } from "../shell/counted.ts";
 import { momentText } from "../shell/moment.ts";

@@ -1,5 +1,5 @@
 /** The address of an IPMI BMC, as Metal3 spells it too: HOST, HOST:PORT or [IPv6]:PORT, also after `ipmi:` or `ipmi://`. */
-import { parseAddress } from "@aether/core/kernel/address";
+import { parseAddress } from "@aether/core/internal/kernel/address";
 
 /** What is none of these comes back as the host, for the Schema to judge. */
 export function ipmiAddress(written: string): { readonly host: string; readonly port?: number } {

@@ -1,12 +1,12 @@
 /** Reads a file of fence levels (docs/fencing.md). All faults are told at once, and none repeats a value: it may be a password. */
 import { dirname } from "node:path";
 import * as Schema from "effect/Schema";
-import { KeyTooLarge, scanPositions, type Path, type Position } from "@aether/core/config/positions";
-import { decodeToml, parseTomlText } from "@aether/core/config/toml-text";
-import { httpsAccess, Level, levelsMax, LevelType } from "@aether/core/fencing/levels";
-import { faultsOf } from "@aether/core/kernel/define";
-import { nearest } from "@aether/core/kernel/nearest";
-import { unquoted } from "@aether/core/text/parse-amount";
+import { KeyTooLarge, scanPositions, type Path, type Position } from "@aether/core/internal/config/positions";
+import { decodeToml, parseTomlText } from "@aether/core/internal/config/toml-text";
+import { httpsAccess, Level, levelsMax, LevelType } from "@aether/core/internal/fencing/levels";
+import { faultsOf } from "@aether/core/internal/kernel/define";
+import { nearest } from "@aether/core/internal/kernel/nearest";
+import { unquoted } from "@aether/core/internal/text/parse-amount";
 import { counted } from "../shell/counted.ts";
 import { usage } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";

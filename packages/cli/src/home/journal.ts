@@ -2,11 +2,11 @@
  * What a bootstrap has decided, written down before it acts on it: an interrupted run goes on from here with the same
  * identity. It stays as the operator's record of the cluster, and scale, start and destroy keep it true.
  */
-import { readIfThere, writeDurably } from "@aether/cloud/local/durable-file";
-import type { BackupSettings } from "@aether/core/config/backup-settings";
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
-import type { HostsSettings } from "@aether/core/config/hosts-settings";
-import type { Provider } from "@aether/core/kernel/grammar";
+import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
+import type { BackupSettings } from "@aether/core/internal/config/backup-settings";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
+import type { Provider } from "@aether/core/internal/kernel/grammar";
 import { exit, Failure } from "../shell/failure.ts";
 
 /** The twelve steps, in order. Their names are what operators see. */

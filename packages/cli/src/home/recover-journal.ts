@@ -4,7 +4,7 @@
  */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { readIfThere, syncFolder, writeDurably } from "@aether/cloud/local/durable-file";
+import { readIfThere, syncFolder, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import type { Journal } from "./journal.ts";
 import type { ClusterFolder } from "./home.ts";
 import { exit, Failure } from "../shell/failure.ts";

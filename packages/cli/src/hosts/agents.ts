@@ -1,12 +1,12 @@
 /** `aether cluster scale --agents` on hosts. An agent is an installation like a member's, with a token in place of the enrolment. */
 import { make as redact } from "effect/Redacted";
-import { isAgentInstallation, nodeOf, type Installation } from "@aether/cloud/hosts/installations";
-import { routeOf } from "@aether/cloud/hosts/port-checks";
-import { agentLabels } from "@aether/cloud/labels";
-import { agentAddressOf, agentPortOf } from "@aether/core/agent-protocol/endpoint";
-import { isMemberName } from "@aether/core/agent/state";
-import type { Host } from "@aether/core/config/hosts-settings";
-import { agentCloudConfig } from "@aether/node/enrolment/user-data";
+import { isAgentInstallation, nodeOf, type Installation } from "@aether/cloud/internal/hosts/installations";
+import { routeOf } from "@aether/cloud/internal/hosts/port-checks";
+import { agentLabels } from "@aether/cloud/internal/labels";
+import { agentAddressOf, agentPortOf } from "@aether/core/internal/agent-protocol/endpoint";
+import { isMemberName } from "@aether/core/internal/agent/state";
+import type { Host } from "@aether/core/internal/config/hosts-settings";
+import { agentCloudConfig } from "@aether/node/internal/enrolment/user-data";
 import { viewCluster } from "../members/members.ts";
 import { onHosts } from "../provider/hosts-access.ts";
 import { sideBySide } from "../provider/side-by-side.ts";

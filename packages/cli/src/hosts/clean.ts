@@ -1,6 +1,6 @@
 /** `aether host clean HOST`: removes an abandoned installation, so that the host is free again. */
-import { isAgentInstallation, nodeOf } from "@aether/cloud/hosts/installations";
-import { uninstaller } from "@aether/cloud/hosts/scripts";
+import { isAgentInstallation, nodeOf } from "@aether/cloud/internal/hosts/installations";
+import { uninstaller } from "@aether/cloud/internal/hosts/scripts";
 import { withClusterLock } from "../provider/local-cluster.ts";
 import { contextOf } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";

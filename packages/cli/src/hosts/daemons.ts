@@ -1,9 +1,9 @@
 /** `aether cluster start` and `stop` on hosts. They act on the unit aetherd: the machines may have other work. */
-import { makeHostsProvider } from "@aether/cloud/hosts";
-import type { HostInstances } from "@aether/cloud/hosts/instances";
-import { isAgentInstallation } from "@aether/cloud/hosts/installations";
-import type { Instance } from "@aether/cloud/provider";
-import { clusterLabels } from "@aether/cloud/labels";
+import { makeHostsProvider } from "@aether/cloud/internal/hosts";
+import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
+import { isAgentInstallation } from "@aether/cloud/internal/hosts/installations";
+import type { Instance } from "@aether/cloud/internal/provider";
+import { clusterLabels } from "@aether/cloud/internal/labels";
 import { dialOf, type Journal, type JournalNode } from "../home/journal.ts";
 import { awaitDaemons } from "../provision/provision.ts";
 import { sideBySide } from "../provider/side-by-side.ts";

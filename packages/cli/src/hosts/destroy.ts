@@ -1,13 +1,13 @@
 /** `aether cluster destroy` on hosts: removes what was installed. The machines stay as they were before. */
 import { rm } from "node:fs/promises";
-import { CloudFailure } from "@aether/cloud/failure";
-import { asAnswer } from "@aether/cloud/hosts/failure";
-import { nodeOf, type Installation } from "@aether/cloud/hosts/installations";
-import type { HostInstances } from "@aether/cloud/hosts/instances";
-import { uninstaller } from "@aether/cloud/hosts/scripts";
-import { carries, clusterLabels, labelKeys } from "@aether/cloud/labels";
-import { readIfThere } from "@aether/cloud/local/durable-file";
-import type { HostsSettings } from "@aether/core/config/hosts-settings";
+import { CloudFailure } from "@aether/cloud/internal/failure";
+import { asAnswer } from "@aether/cloud/internal/hosts/failure";
+import { nodeOf, type Installation } from "@aether/cloud/internal/hosts/installations";
+import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
+import { uninstaller } from "@aether/cloud/internal/hosts/scripts";
+import { carries, clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
+import { readIfThere } from "@aether/cloud/internal/local/durable-file";
+import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { writeJournal, type Journal } from "../home/journal.ts";
 import { sideBySide } from "../provider/side-by-side.ts";
 import { withClusterLock } from "../provider/local-cluster.ts";

@@ -1,13 +1,13 @@
 /** A running cluster on hosts, for commands that add, move and remove nodes. Whoever changes it holds the cluster's lock. */
 import { value as reveal } from "effect/Redacted";
-import { CloudFailure } from "@aether/cloud/failure";
-import { asAnswer } from "@aether/cloud/hosts/failure";
-import { isAgentInstallation, nodeOf, type Installation } from "@aether/cloud/hosts/installations";
-import type { HostInstances } from "@aether/cloud/hosts/instances";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { compareConfigurations } from "@aether/core/config/changes";
-import { repeatedKey } from "@aether/core/config/hosts-rules";
-import { hostOf, type Host, type HostsSettings } from "@aether/core/config/hosts-settings";
+import { CloudFailure } from "@aether/cloud/internal/failure";
+import { asAnswer } from "@aether/cloud/internal/hosts/failure";
+import { isAgentInstallation, nodeOf, type Installation } from "@aether/cloud/internal/hosts/installations";
+import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { compareConfigurations } from "@aether/core/internal/config/changes";
+import { repeatedKey } from "@aether/core/internal/config/hosts-rules";
+import { hostOf, type Host, type HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { writeJournal, type Journal, type JournalNode } from "../home/journal.ts";
 import { requireJournal } from "../provider/local-cluster.ts";
 import type { Api, ClusterAnswer } from "../context/api.ts";

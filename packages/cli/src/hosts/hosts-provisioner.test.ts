@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { fault } from "@aether/cloud/hosts/failure";
-import type { HostInstances } from "@aether/cloud/hosts/instances";
+import { fault } from "@aether/cloud/internal/hosts/failure";
+import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
 import type { Bootstrap } from "../provision/steps.ts";
 import { rollBack } from "./hosts-provisioner.ts";
 

@@ -1,9 +1,9 @@
 /** Steps 3 and 5 to 7 of a bootstrap on hosts. */
-import { makeHostsProvider } from "@aether/cloud/hosts";
-import { nodeOf } from "@aether/cloud/hosts/installations";
-import type { HostInstances } from "@aether/cloud/hosts/instances";
-import type { CloudProvider } from "@aether/cloud/provider";
-import type { HostsSettings } from "@aether/core/config/hosts-settings";
+import { makeHostsProvider } from "@aether/cloud/internal/hosts";
+import { nodeOf } from "@aether/cloud/internal/hosts/installations";
+import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
+import type { CloudProvider } from "@aether/cloud/internal/provider";
+import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import type { Identity } from "../provision/identity.ts";
 import type { Provisioner } from "../provision/provisioner.ts";
 import { refuseOtherPlan } from "../provision/provision.ts";

@@ -1,7 +1,7 @@
 /** `aether cluster apply` with other `[[hosts]]`. A host is known by its peer address; all else of it may change. */
-import { changeInstallations, isAgentInstallation, nodeOf, readInstallations } from "@aether/cloud/hosts/installations";
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { HostsSettings } from "@aether/core/config/hosts-settings";
+import { changeInstallations, isAgentInstallation, nodeOf, readInstallations } from "@aether/cloud/internal/hosts/installations";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { dialOf, readJournal, type Journal } from "../home/journal.ts";
 import type { NodesAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";

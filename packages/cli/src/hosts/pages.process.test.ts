@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { HostsLab, labObstacle } from "@aether/cloud/testing/hosts/lab";
+import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import { builtCommand } from "../testing/built-command.ts";
 import { Bindings, readPage } from "../testing/page.ts";
 import { PageShell } from "../testing/page-shell.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { hostOf } from "@aether/core/config/hosts-settings";
+import { hostOf } from "@aether/core/internal/config/hosts-settings";
 import { chooseHosts, entryOf } from "./placement.ts";
 
 it("fills the emptiest zone first, and otherwise follows the file", () => {

@@ -1,6 +1,6 @@
 /** Which host a node is on, and which one the next node gets. Pure. */
-import { loginPattern, withPort } from "@aether/core/config/hosts-section";
-import type { Host, HostsSettings } from "@aether/core/config/hosts-settings";
+import { loginPattern, withPort } from "@aether/core/internal/config/hosts-section";
+import type { Host, HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import type { JournalNode } from "../home/journal.ts";
 import { usage } from "../shell/failure.ts";
 

@@ -1,7 +1,7 @@
 /** What `aether cloud check` calls NO is refused before a host is changed. */
-import { checkHosts, hostCheckNames, type HostCheck } from "@aether/cloud/hosts/checks";
-import type { HostInstances } from "@aether/cloud/hosts/instances";
-import type { Host } from "@aether/core/config/hosts-settings";
+import { checkHosts, hostCheckNames, type HostCheck } from "@aether/cloud/internal/hosts/checks";
+import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
+import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { counted } from "../shell/counted.ts";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import { onHosts } from "../provider/hosts-access.ts";

@@ -1,6 +1,6 @@
 /** `aether node replace NODE`: the node keeps its name, and comes back as a new member on an empty disk. Interrupted, it resumes. */
-import { bookKeys } from "@aether/cloud/derivation";
-import type { Installation } from "@aether/cloud/hosts/installations";
+import { bookKeys } from "@aether/cloud/internal/derivation";
+import type { Installation } from "@aether/cloud/internal/hosts/installations";
 import type { JournalNode } from "../home/journal.ts";
 import { withClusterLock } from "../provider/local-cluster.ts";
 import { viewCluster, type ClusterView } from "../members/members.ts";

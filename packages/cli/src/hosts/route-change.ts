@@ -1,9 +1,9 @@
 /** Changed routes are tried before members get them. Open connections hide a wrong one, and without a quorum it cannot be taken back. */
-import { CloudFailure } from "@aether/cloud/failure";
-import { asAnswer } from "@aether/cloud/hosts/failure";
-import { daemonOn, dialFrom, routeOf } from "@aether/cloud/hosts/port-checks";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { routesIn, type HostsSettings } from "@aether/core/config/hosts-settings";
+import { CloudFailure } from "@aether/cloud/internal/failure";
+import { asAnswer } from "@aether/cloud/internal/hosts/failure";
+import { daemonOn, dialFrom, routeOf } from "@aether/cloud/internal/hosts/port-checks";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { routesIn, type HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { sideBySide } from "../provider/side-by-side.ts";
 import type { Api, NodesAnswer } from "../context/api.ts";
 import { exit, Failure } from "../shell/failure.ts";

@@ -1,5 +1,5 @@
 /** The part of `aether cluster scale` that installs on hosts and removes from them. */
-import type { Host } from "@aether/core/config/hosts-settings";
+import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { viewCluster } from "../members/members.ts";
 import type { NodeProvisioner, Scaling } from "../provision/scaling.ts";
 import type { NodeAnswer } from "../context/api.ts";

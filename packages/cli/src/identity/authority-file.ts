@@ -2,7 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { open } from "node:fs/promises";
 import { resolve } from "node:path";
-import { remoteCaGrammar } from "@aether/core/config/backup-settings";
+import { remoteCaGrammar } from "@aether/core/internal/config/backup-settings";
 import { usage } from "../shell/failure.ts";
 import { faultText } from "../shell/machine-fault.ts";
 import { homePath } from "../shell/text-file.ts";

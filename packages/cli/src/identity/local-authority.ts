@@ -2,9 +2,9 @@
 import type { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { value as reveal } from "effect/Redacted";
-import { readIfThere } from "@aether/cloud/local/durable-file";
-import { caKeyFile, caOfKey, type ClusterCa } from "@aether/node/identity/cluster-ca";
-import { reissue } from "@aether/node/identity/reissue";
+import { readIfThere } from "@aether/cloud/internal/local/durable-file";
+import { caKeyFile, caOfKey, type ClusterCa } from "@aether/node/internal/identity/cluster-ca";
+import { reissue } from "@aether/node/internal/identity/reissue";
 import { readJournal } from "../home/journal.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";

@@ -1,11 +1,11 @@
 /** Who a person is: by their account on this computer, and by their certificate. */
-import { tenantOf } from "@aether/core/kernel/tenancy";
-import { isPersonRole, nearestName, type PersonRole } from "@aether/core/operator/person";
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import { isPersonRole, nearestName, type PersonRole } from "@aether/core/internal/operator/person";
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { userInfo } from "node:os";
-import { personName, qualifiedPersonName } from "@aether/core/kernel/grammar";
-import { isRefusal, readIdentity } from "@aether/node/identity/certificate-identity";
+import { personName, qualifiedPersonName } from "@aether/core/internal/kernel/grammar";
+import { isRefusal, readIdentity } from "@aether/node/internal/identity/certificate-identity";
 import { usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 

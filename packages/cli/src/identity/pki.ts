@@ -1,12 +1,12 @@
 /** The cluster's certificates on the operator's machine. What is there and sound is kept; what is due or not valid now is renewed. */
-import { personDays } from "@aether/core/operator/person";
+import { personDays } from "@aether/core/internal/operator/person";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { join } from "node:path";
-import { readIfThere, writeDurably } from "@aether/cloud/local/durable-file";
-import { casIn, issuerIn } from "@aether/node/identity/ca-bundle";
-import { caKeyFile, deriveCa, deriveCaKey, type ClusterCa } from "@aether/node/identity/cluster-ca";
-import { reissue } from "@aether/node/identity/reissue";
-import { isValidAt, validityOf } from "@aether/node/identity/validity";
+import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
+import { casIn, issuerIn } from "@aether/node/internal/identity/ca-bundle";
+import { caKeyFile, deriveCa, deriveCaKey, type ClusterCa } from "@aether/node/internal/identity/cluster-ca";
+import { reissue } from "@aether/node/internal/identity/reissue";
+import { isValidAt, validityOf } from "@aether/node/internal/identity/validity";
 import { exit, Failure } from "../shell/failure.ts";
 
 /** Paths of PEM files. */

@@ -1,11 +1,11 @@
 /** One cluster through ten years. Daemons and commands read their clock from one file, so time passes while they run. */
-import { dayMs } from "@aether/core/operator/person";
+import { dayMs } from "@aether/core/internal/operator/person";
 import { spawn, type ChildProcess } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { canShift, fakeTime } from "@aether/node/testing/fake-time";
+import { canShift, fakeTime } from "@aether/node/internal/testing/fake-time";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { StatusView } from "../cluster/status.ts";
 import { exit } from "../shell/failure.ts";

@@ -1,7 +1,7 @@
 /** `aether image build [FILE]`. */
 import { accessSync, constants, statSync } from "node:fs";
 import { dirname, extname, resolve } from "node:path";
-import { isLoopback, parseAddress } from "@aether/core/kernel/address";
+import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
 import { ttlOf } from "../agent-token/create.ts";
 import { bytesText } from "../node/profile.ts";
 import type { Run } from "../shell/command.ts";

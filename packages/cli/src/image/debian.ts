@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { readIfThere, writeDurably } from "@aether/cloud/local/durable-file";
+import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { usage } from "../shell/failure.ts";
 import { printable } from "../shell/printable.ts";
 import { unreadable } from "../shell/text-file.ts";

@@ -1,6 +1,6 @@
 /** The flags of the image commands, checked before anything is built. */
 import { isIP } from "node:net";
-import { parseAddress } from "@aether/core/kernel/address";
+import { parseAddress } from "@aether/core/internal/kernel/address";
 import type { Invocation } from "../shell/command.ts";
 import { usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";

@@ -1,9 +1,9 @@
 /** What the generic image and the system are both made of. */
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { systemFolder } from "@aether/node/agent/folder";
-import { agentProgramName } from "@aether/node/process/agent-program";
-import { agentNodeOptions } from "@aether/node/process/node-options";
+import { systemFolder } from "@aether/node/internal/agent/folder";
+import { agentProgramName } from "@aether/node/internal/process/agent-program";
+import { agentNodeOptions } from "@aether/node/internal/process/node-options";
 import { agentUnitText } from "../agent/systemd.ts";
 import type { BundleParts } from "../bundle/bundle-files.ts";
 import { ownBundleParts } from "../bundle/bundle.ts";

@@ -1,9 +1,9 @@
 /** Image tokens. The secret is drawn here, and only its hash goes to the cluster. */
 import { randomUUID } from "node:crypto";
-import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { ImageTokenShown } from "@aether/core/image-token/routes";
-import { makeToken } from "@aether/node/agent/keys";
+import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ImageTokenShown } from "@aether/core/internal/image-token/routes";
+import { makeToken } from "@aether/node/internal/agent/keys";
 import type { Api, NodesAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";
 import { readCredentials } from "../context/credentials.ts";

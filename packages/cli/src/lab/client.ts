@@ -1,9 +1,9 @@
 /** The commands' side of the lab's process. */
 import { spawn } from "node:child_process";
 import { closeSync, openSync, readFileSync } from "node:fs";
-import { isAlive } from "@aether/cloud/local/process-table";
-import { redfish } from "@aether/node/fencing/redfish/service";
-import { realPace, Session } from "@aether/node/management/session";
+import { isAlive } from "@aether/cloud/internal/local/process-table";
+import { redfish } from "@aether/node/internal/fencing/redfish/service";
+import { realPace, Session } from "@aether/node/internal/management/session";
 import { contextOf } from "../context/connection.ts";
 import type { Invocation } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";

@@ -1,8 +1,8 @@
 /** `aether lab down`. The machines end whatever the cluster says. */
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
-import { readIfThere } from "@aether/cloud/local/durable-file";
-import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
+import { readIfThere } from "@aether/cloud/internal/local/durable-file";
+import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import { contextOf } from "../context/connection.ts";
 import { revokeToken, withImages } from "../image/tokens.ts";
 import type { Invocation, Run } from "../shell/command.ts";

@@ -1,7 +1,7 @@
 /** A lab's folder, and its machines' identities. docs/internals/lab.md lists the files. */
 import { join } from "node:path";
-import { readIfThere, writeDurably } from "@aether/cloud/local/durable-file";
-import type { ProcessId } from "@aether/cloud/local/process-table";
+import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
+import type { ProcessId } from "@aether/cloud/internal/local/process-table";
 import { clusterFolder, secretsFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";
 

@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Api, AuditAnswer, ClusterAnswer, MemberAnswer, NodesAnswer } from "../context/api.ts";
 import { connect, type Connection } from "../context/connection.ts";
 import { findRotation, retiredCas } from "../rotation/read.ts";

@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, it } from "vitest";
-import { chainGenesis, chainNext } from "@aether/store/events/audit-chain";
-import { encodeEntry } from "@aether/store/events/entry-codec";
-import { checkpointStatement } from "@aether/node/controllers/checkpoint";
-import { deriveCa, type IssuedCertificate } from "@aether/node/identity/cluster-ca";
-import { sign } from "@aether/node/identity/signing";
+import { chainGenesis, chainNext } from "@aether/store/internal/events/audit-chain";
+import { encodeEntry } from "@aether/store/internal/events/entry-codec";
+import { checkpointStatement } from "@aether/node/internal/controllers/checkpoint";
+import { deriveCa, type IssuedCertificate } from "@aether/node/internal/identity/cluster-ca";
+import { sign } from "@aether/node/internal/identity/signing";
 import type { AuditAnswer } from "../context/api.ts";
 import { ChainProof, type Disproof } from "./chain-proof.ts";
 

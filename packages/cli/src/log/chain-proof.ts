@@ -1,11 +1,11 @@
 /** Proves a range of the log: the digests are computed here, from the entries alone, and compared with what members recorded and signed. */
-import type { Recovery } from "@aether/core/cluster/state";
-import type { DomainEvent } from "@aether/core/kernel/event";
+import type { Recovery } from "@aether/core/internal/cluster/state";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import type { AuditAnswer } from "../context/api.ts";
-import { chainGenesis, chainNext } from "@aether/store/events/audit-chain";
-import { decodeEntry } from "@aether/store/events/entry-codec";
-import { checkpointStatement } from "@aether/node/controllers/checkpoint";
-import { verify } from "@aether/node/identity/signing";
+import { chainGenesis, chainNext } from "@aether/store/internal/events/audit-chain";
+import { decodeEntry } from "@aether/store/internal/events/entry-codec";
+import { checkpointStatement } from "@aether/node/internal/controllers/checkpoint";
+import { verify } from "@aether/node/internal/identity/signing";
 
 export interface Proof {
   readonly verified: true;

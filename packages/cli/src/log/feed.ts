@@ -1,6 +1,6 @@
 /** GET /v1/events for commands: what the log holds, where a time or the newest entries begin, and reading from there. */
 import type { IncomingHttpHeaders } from "node:http";
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Api, EntryAnswer } from "../context/api.ts";
 import { Failure } from "../shell/failure.ts";
 

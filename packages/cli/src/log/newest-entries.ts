@@ -1,4 +1,4 @@
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Api, EntryAnswer, HistoryAnswer } from "../context/api.ts";
 
 const pageEntries = 1_000;

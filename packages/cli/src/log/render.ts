@@ -1,5 +1,5 @@
 /** Entries for people: one line for each event, and one for an entry of consensus, which has none. */
-import { eventCatalog } from "@aether/core/catalog";
+import { eventCatalog } from "@aether/core/internal/catalog";
 import type { EntryAnswer } from "../context/api.ts";
 import { momentText } from "../shell/moment.ts";
 import { printable } from "../shell/printable.ts";

@@ -5,8 +5,8 @@
 import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { encodeEntry, decodeEntry } from "@aether/store/events/entry-codec";
-import { formatLog, openLog } from "@aether/store/log/open";
+import { encodeEntry, decodeEntry } from "@aether/store/internal/events/entry-codec";
+import { formatLog, openLog } from "@aether/store/internal/log/open";
 import type { ClusterView } from "../members/members.ts";
 import { exit } from "../shell/failure.ts";
 import { expectExit } from "../testing/expect-exit.ts";

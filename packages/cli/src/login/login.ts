@@ -2,12 +2,12 @@
 import { createPublicKey } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { writeDurably } from "@aether/cloud/local/durable-file";
-import { parseAddress } from "@aether/core/kernel/address";
-import { clusterName } from "@aether/core/kernel/grammar";
-import type { Issued, Wish } from "@aether/core/login/protocol";
-import { isPersonRole } from "@aether/core/operator/person";
-import { makeKey } from "@aether/node/agent/keys";
+import { writeDurably } from "@aether/cloud/internal/local/durable-file";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { clusterName } from "@aether/core/internal/kernel/grammar";
+import type { Issued, Wish } from "@aether/core/internal/login/protocol";
+import { isPersonRole } from "@aether/core/internal/operator/person";
+import { makeKey } from "@aether/node/internal/agent/keys";
 import { givenEndpoint } from "../context/connection.ts";
 import { readContexts, saveContext, type Context } from "../context/contexts.ts";
 import { importedFiles } from "../home/home.ts";

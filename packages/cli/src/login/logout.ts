@@ -1,6 +1,6 @@
 /** `aether logout`. The context stays, so that `aether login` needs no arguments. */
 import { rm } from "node:fs/promises";
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { connectContext, givenEndpoint } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";
 import { NoAccess } from "../context/https-api.ts";

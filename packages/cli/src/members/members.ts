@@ -2,10 +2,10 @@
  * A cluster as it can be seen from here, now: every member is asked by itself and in parallel, so one that is dead, slow or of
  * another opinion is seen as such, and the picture is there even when none answers.
  */
-import type { Instance } from "@aether/cloud/provider";
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { AgentSummary } from "@aether/core/roster/summary";
-import type { MemberRelease } from "@aether/core/upgrade/release";
+import type { Instance } from "@aether/cloud/internal/provider";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { AgentSummary } from "@aether/core/internal/roster/summary";
+import type { MemberRelease } from "@aether/core/internal/upgrade/release";
 import { dialOf, readJournal } from "../home/journal.ts";
 import type { Connection } from "../context/connection.ts";
 import type { Api, InstanceAnswer, InstancesAnswer, MemberAnswer, NodeAnswer, NodesAnswer } from "../context/api.ts";
@@ -187,7 +187,7 @@ async function localMembers(home: string, cluster: string): Promise<LocalKnowled
   }
   const { localProvider } = await import("../provider/local-cluster.ts");
   const { provider } = await import("../provider/provider-call.ts");
-  const { clusterLabels } = await import("@aether/cloud/labels");
+  const { clusterLabels } = await import("@aether/cloud/internal/labels");
   const folder = clusterFolder(home, cluster, journal.settings.dataDir);
   for (const instance of await provider(localProvider(cluster, folder).compute.list(clusterLabels(cluster)))) {
     const { name, address } = instance;

@@ -2,9 +2,9 @@
  * Members one after the other: each starts anew only while a quorum stands without it, and the next one only when it has caught up. Whoever
  * calls says which members want it. A run that was interrupted is gone on with by the next one: it asks again.
  */
-import { apiPaths } from "@aether/core/api/client-paths";
-import { votersNeeded } from "@aether/core/disruption/spare";
-import { entriesBehindMax } from "@aether/node/release/spare";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { votersNeeded } from "@aether/core/internal/disruption/spare";
+import { entriesBehindMax } from "@aether/node/internal/release/spare";
 import { viewCluster, type MemberView } from "./members.ts";
 import type { MemberAnswer } from "../context/api.ts";
 import type { Connection } from "../context/connection.ts";

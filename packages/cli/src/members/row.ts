@@ -1,6 +1,6 @@
 /** One node's row: reading it, asking for a change of its duty, and following that to its end. */
 import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Api, NodeAnswer, Written } from "../context/api.ts";
 import { exit, Failure } from "../shell/failure.ts";
 import { waitFor, type Probed } from "../shell/wait.ts";

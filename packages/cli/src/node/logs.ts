@@ -1,9 +1,9 @@
 /** `aether node logs [NODE]`: the daemons' own logs, from each daemon over the API, or from its file on this computer when it does not answer. */
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { LogLine } from "@aether/node/process/log-tail";
-import { firstReleaseId } from "@aether/core/upgrade/versions";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { LogLine } from "@aether/node/internal/process/log-tail";
+import { firstReleaseId } from "@aether/core/internal/upgrade/versions";
 import { viewCluster, type MemberView } from "../members/members.ts";
 import { connect, type Connection } from "../context/connection.ts";
 import { NoAccess } from "../context/https-api.ts";

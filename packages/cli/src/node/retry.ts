@@ -1,5 +1,5 @@
-import { apiPaths } from "@aether/core/api/client-paths";
-import { RetryInstance } from "@aether/core/instance/commands";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { RetryInstance } from "@aether/core/internal/instance/commands";
 import { randomUUID } from "node:crypto";
 import type { Written } from "../context/api.ts";
 import { connect } from "../context/connection.ts";

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
-import { isShared } from "@aether/core/workload-spec/storage";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { mayLive } from "@aether/core/instance/transitions";
+import { isShared } from "@aether/core/internal/workload-spec/storage";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { mayLive } from "@aether/core/internal/instance/transitions";
 import type { Api, InstancesAnswer, NodeAnswer, Written } from "../context/api.ts";
 import { allItems } from "../context/list-items.ts";
 import { membersBehind } from "../members/behind.ts";

@@ -1,8 +1,8 @@
 /** `aether node top [NODE]`: the newest samples, which the members hold in memory. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Sample } from "@aether/core/agent/routes";
-import { samplesMax } from "@aether/core/agent/sample-limit";
-import { apiPaths } from "@aether/core/api/client-paths";
+import type { Sample } from "@aether/core/internal/agent/routes";
+import { samplesMax } from "@aether/core/internal/agent/sample-limit";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { isOutage } from "../context/https-api.ts";
 import type { Api, NodeAnswer } from "../context/api.ts";
 import { nodeNamed } from "../members/node-name.ts";

@@ -1,9 +1,9 @@
 /** Keeps a list of nodes current: it is read once, and then only the nodes that the event feed names. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { eventCatalog } from "@aether/core/catalog";
-import { isListed, type NodeFilter } from "@aether/core/roster/filter";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { eventCatalog } from "@aether/core/internal/catalog";
+import { isListed, type NodeFilter } from "@aether/core/internal/roster/filter";
 import type { Api, EntryAnswer, NodeAnswer } from "../context/api.ts";
 import { isOutage } from "../context/https-api.ts";
 import { followFrom } from "../log/feed.ts";

@@ -1,8 +1,8 @@
-import { qualified } from "@aether/core/kernel/tenancy";
-import { daysMax } from "@aether/core/operator/person";
+import { qualified } from "@aether/core/internal/kernel/tenancy";
+import { daysMax } from "@aether/core/internal/operator/person";
 import { generateKeyPairSync, randomUUID, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { importHint, writeAccess } from "../context/access-file.ts";
 import type { CertificateAnswer } from "../context/api.ts";
 import { connect } from "../context/connection.ts";

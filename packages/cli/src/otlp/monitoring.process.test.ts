@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { gunzipSync } from "node:zlib";
-import { freePort } from "@aether/node/testing/cluster-harness";
+import { freePort } from "@aether/node/internal/testing/cluster-harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { StatusView } from "../cluster/status.ts";
 import { exit } from "../shell/failure.ts";

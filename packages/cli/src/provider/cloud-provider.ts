@@ -1,8 +1,8 @@
 /** A cluster's provider where that is a cloud: with the credentials of whoever runs the command. */
-import { CloudFailure } from "@aether/cloud/failure";
-import type { CloudProvider } from "@aether/cloud/provider";
-import { processSeams, providerOf, type CloudSeams } from "@aether/cloud/provider-of";
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
+import { CloudFailure } from "@aether/cloud/internal/failure";
+import type { CloudProvider } from "@aether/cloud/internal/provider";
+import { processSeams, providerOf, type CloudSeams } from "@aether/cloud/internal/provider-of";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { failureOf } from "./provider-call.ts";
 import { usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";

@@ -1,10 +1,10 @@
 /** A cluster's hosts as this command reaches them: with the person's ssh, and their terminal for questions. */
 import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
-import { CloudFailure } from "@aether/cloud/failure";
-import { HostInstances } from "@aether/cloud/hosts/instances";
-import { Logins, type Terminal } from "@aether/cloud/hosts/logins";
-import type { HostsSettings } from "@aether/core/config/hosts-settings";
+import { CloudFailure } from "@aether/cloud/internal/failure";
+import { HostInstances } from "@aether/cloud/internal/hosts/instances";
+import { Logins, type Terminal } from "@aether/cloud/internal/hosts/logins";
+import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { failureOf } from "./provider-call.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";

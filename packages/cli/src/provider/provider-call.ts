@@ -3,11 +3,11 @@ import { runPromiseExit, type Effect } from "effect/Effect";
 import { isFailure } from "effect/Exit";
 import { findErrorOption } from "effect/Cause";
 import { isSome } from "effect/Option";
-import { remedies } from "@aether/cloud/hosts/failure";
-import { clusterLabels, labelKeys } from "@aether/cloud/labels";
-import type { CloudError, CloudProvider, Labels } from "@aether/cloud/provider";
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
-import type { HostsSettings } from "@aether/core/config/hosts-settings";
+import { remedies } from "@aether/cloud/internal/hosts/failure";
+import { clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
+import type { CloudError, CloudProvider, Labels } from "@aether/cloud/internal/provider";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import type { Journal } from "../home/journal.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure, type ExitCode } from "../shell/failure.ts";
@@ -28,7 +28,7 @@ export async function providerFor(
   shell: Pick<Shell, "env">,
 ): Promise<CloudProvider> {
   if (hosts !== undefined) {
-    const { makeHostsProvider } = await import("@aether/cloud/hosts");
+    const { makeHostsProvider } = await import("@aether/cloud/internal/hosts");
     return makeHostsProvider((await import("./hosts-access.ts")).openHosts(hosts, folder, shell));
   }
   if (cloud === null || cloud === undefined) return localProvider(name, folder);

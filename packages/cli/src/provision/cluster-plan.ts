@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { make as redact, type Redacted, value as reveal } from "effect/Redacted";
-import { writeDurably } from "@aether/cloud/local/durable-file";
+import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import {
   parseClusterFile,
   redactConfiguration,
@@ -11,12 +11,12 @@ import {
   type ClusterConfiguration,
   type ClusterFileParsed,
   type ConfigError,
-} from "@aether/core/config/cluster-file";
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
-import type { HostsSettings } from "@aether/core/config/hosts-settings";
-import { withMemberRoles } from "@aether/core/config/member-roles";
-import { decodeToml } from "@aether/core/config/toml-text";
-import type { ReferenceSources, SecretReference } from "@aether/core/config/references";
+} from "@aether/core/internal/config/cluster-file";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
+import { withMemberRoles } from "@aether/core/internal/config/member-roles";
+import { decodeToml } from "@aether/core/internal/config/toml-text";
+import type { ReferenceSources, SecretReference } from "@aether/core/internal/config/references";
 import type { KnownRemote } from "../repository/place.ts";
 import { provider, providerFor } from "../provider/provider-call.ts";
 import type { ClusterFolder } from "../home/home.ts";

@@ -1,4 +1,4 @@
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { post } from "../fence/api.ts";
 import type { Run } from "../shell/command.ts";
 import { printResult } from "../shell/result.ts";

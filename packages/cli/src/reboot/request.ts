@@ -1,6 +1,6 @@
 import { randomBytes, randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { nodeName } from "@aether/core/kernel/grammar";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { nodeName } from "@aether/core/internal/kernel/grammar";
 import type { Written } from "../context/api.ts";
 import { nodeNamed } from "../members/node-name.ts";
 import type { Invocation, Run } from "../shell/command.ts";

@@ -1,15 +1,15 @@
 /** Which disk a recovery is from, which cluster it was of, and what this computer knows of that cluster. */
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { makeFolder } from "@aether/cloud/local/durable-file";
-import { memberSettingsOf } from "@aether/core/config/member-settings";
-import { inspectFolder, isEnvironment } from "@aether/store/log/folder";
+import { makeFolder } from "@aether/cloud/internal/local/durable-file";
+import { memberSettingsOf } from "@aether/core/internal/config/member-settings";
+import { inspectFolder, isEnvironment } from "@aether/store/internal/log/folder";
 import {
   type FolderReport,
   type PreparedRecovery,
   prepareRecovery,
   type RecoverFolderRequest,
-} from "@aether/node/recovery/recover-folder";
+} from "@aether/node/internal/recovery/recover-folder";
 import { chooseAddresses } from "../provision/identity.ts";
 import { readJournal, type Journal } from "../home/journal.ts";
 import { contextOf } from "../context/connection.ts";

@@ -2,12 +2,12 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
-import { clusterLabels, labelKeys } from "@aether/cloud/labels";
-import { readIfThere, writeDurably } from "@aether/cloud/local/durable-file";
-import { releaseInstance } from "@aether/cloud/local/release";
-import type { Instance } from "@aether/cloud/provider";
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { FinishedRecovery } from "@aether/node/recovery/recover-folder";
+import { clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
+import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
+import { releaseInstance } from "@aether/cloud/internal/local/release";
+import type { Instance } from "@aether/cloud/internal/provider";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { FinishedRecovery } from "@aether/node/internal/recovery/recover-folder";
 import { contextFor } from "../provision/identity.ts";
 import { writeJournal, type JournalNode } from "../home/journal.ts";
 import { ownName } from "../identity/person.ts";

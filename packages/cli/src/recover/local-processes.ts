@@ -1,6 +1,6 @@
 /** Members that run on this computer, told by their processes and by who has their data folders open. */
-import { clusterLabels } from "@aether/cloud/labels";
-import { isFolderOpen } from "@aether/store/log/open";
+import { clusterLabels } from "@aether/cloud/internal/labels";
+import { isFolderOpen } from "@aether/store/internal/log/open";
 import { localProvider } from "../provider/local-cluster.ts";
 import { provider } from "../provider/provider-call.ts";
 import type { ClusterFolder } from "../home/home.ts";

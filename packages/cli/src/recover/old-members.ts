@@ -2,8 +2,8 @@
  * Who of an old cluster may still live. A recovery from one disk is for a quorum that is lost for good, and this is what can be seen of that.
  * A member that cannot be asked is not dead: it is a doubt, and only a person can settle it.
  */
-import { apiPaths } from "@aether/core/api/client-paths";
-import { lookAtAddress } from "@aether/node/client/look-at-address";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { lookAtAddress } from "@aether/node/internal/client/look-at-address";
 import type { MemberAnswer } from "../context/api.ts";
 import { connectContext } from "../context/connection.ts";
 import type { Context } from "../context/contexts.ts";

@@ -12,7 +12,7 @@ import {
   pushArchive,
   startRegistry,
   type ImageRegistry,
-} from "@aether/node/testing/image-registry";
+} from "@aether/node/internal/testing/image-registry";
 import { SignJWT } from "jose";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { pinImage } from "./pin-image.ts";

@@ -1,9 +1,9 @@
 /** Turns an image's tag into a digest, by the OCI distribution API, so that all nodes run the same bytes. */
 import { createHash } from "node:crypto";
-import { isLoopback } from "@aether/cloud/http/endpoints";
-import { parseJson } from "@aether/cloud/http/json";
-import type { HttpResponse, Method, Transport } from "@aether/cloud/http/transport";
-import { defaultTransportLimits, makeHttpTransport } from "@aether/cloud/http/http-transport";
+import { isLoopback } from "@aether/cloud/internal/http/endpoints";
+import { parseJson } from "@aether/cloud/internal/http/json";
+import type { HttpResponse, Method, Transport } from "@aether/cloud/internal/http/transport";
+import { defaultTransportLimits, makeHttpTransport } from "@aether/cloud/internal/http/http-transport";
 import { exit, Failure } from "../shell/failure.ts";
 import { findLogin, type Login } from "./login.ts";
 import { dockerHub, parseReference, type ImageReference } from "./reference.ts";

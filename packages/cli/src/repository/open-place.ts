@@ -1,15 +1,15 @@
 /** A repository that a backup is taken from, opened: one on this computer where it lies, one on the network as a copy. */
 import { access, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { BackupFault } from "@aether/core/backup/thing-files";
-import { registry } from "@aether/core/registry";
-import { BackupReader } from "@aether/store/backup/backup-reader";
-import { ObjectDamaged, type Oid } from "@aether/store/git/object";
-import { clone } from "@aether/store/git/remote";
-import { Refused, Untrusted } from "@aether/store/git/remote-faults";
-import { openLocal } from "@aether/store/git/remote-local";
-import { NoSuchCommit } from "@aether/store/git/repository";
-import type { Progress } from "@aether/store/git/transfer";
+import { BackupFault } from "@aether/core/internal/backup/thing-files";
+import { registry } from "@aether/core/internal/registry";
+import { BackupReader } from "@aether/store/internal/backup/backup-reader";
+import { ObjectDamaged, type Oid } from "@aether/store/internal/git/object";
+import { clone } from "@aether/store/internal/git/remote";
+import { Refused, Untrusted } from "@aether/store/internal/git/remote-faults";
+import { openLocal } from "@aether/store/internal/git/remote-local";
+import { NoSuchCommit } from "@aether/store/internal/git/repository";
+import type { Progress } from "@aether/store/internal/git/transfer";
 import { exit, Failure, usage, type ExitCode } from "../shell/failure.ts";
 import { isRemote, type Access, type BackupPlace } from "./place.ts";
 

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { make as redact, type Redacted } from "effect/Redacted";
-import type { Remote } from "@aether/store/git/remote";
+import type { Remote } from "@aether/store/internal/git/remote";
 import { readAuthorities } from "../identity/authority-file.ts";
 import { usage } from "../shell/failure.ts";
 import { homePath } from "../shell/text-file.ts";

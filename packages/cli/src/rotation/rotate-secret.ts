@@ -2,10 +2,10 @@
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { RotationShown } from "@aether/core/rotation/routes";
-import { isRunning, overlapMsDefault, overlapMsMax } from "@aether/core/rotation/transitions";
-import { parseDurationMs } from "@aether/core/text/parse-duration";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { RotationShown } from "@aether/core/internal/rotation/routes";
+import { isRunning, overlapMsDefault, overlapMsMax } from "@aether/core/internal/rotation/transitions";
+import { parseDurationMs } from "@aether/core/internal/text/parse-duration";
 import type { Connection } from "../context/connection.ts";
 import { isOutage } from "../context/https-api.ts";
 import { withFeature } from "../context/with-feature.ts";

@@ -1,7 +1,7 @@
 import { randomUUID, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { decodeText } from "@aether/core/text/decode-text";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { decodeText } from "@aether/core/internal/text/decode-text";
 import type { Run } from "../shell/command.ts";
 import { exit, usage } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";

@@ -2,12 +2,12 @@
 import { createHash } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
 import { basename } from "node:path";
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { ParsedScaling } from "@aether/core/blueprint/scaling";
-import { loadForecaster } from "@aether/core/scaling/forecast";
-import { modelBytesMax, operatorNames } from "@aether/core/scaling/onnx/model";
-import { BadModel } from "@aether/core/scaling/onnx/protobuf";
-import type { ScalingPolicy } from "@aether/core/scaling/policy";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ParsedScaling } from "@aether/core/internal/blueprint/scaling";
+import { loadForecaster } from "@aether/core/internal/scaling/forecast";
+import { modelBytesMax, operatorNames } from "@aether/core/internal/scaling/onnx/model";
+import { BadModel } from "@aether/core/internal/scaling/onnx/protobuf";
+import type { ScalingPolicy } from "@aether/core/internal/scaling/policy";
 import { resolveArtifact, uploadArtifact } from "../artifact/artifacts.ts";
 import type { Connection } from "../context/connection.ts";
 import { usage, type Failure } from "../shell/failure.ts";

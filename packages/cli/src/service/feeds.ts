@@ -1,11 +1,11 @@
 /** `aether service feed set|list|remove`. */
 import { randomUUID } from "node:crypto";
 import { isIPv6 } from "node:net";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { addressText, parseAddress } from "@aether/core/kernel/address";
-import { ConsulTarget, ZoneTarget, type FeedTarget } from "@aether/core/service/feed-target";
-import type { FeedShown } from "@aether/core/service/routes";
-import { Name } from "@aether/core/workload-spec/spec";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
+import { ConsulTarget, ZoneTarget, type FeedTarget } from "@aether/core/internal/service/feed-target";
+import type { FeedShown } from "@aether/core/internal/service/routes";
+import { Name } from "@aether/core/internal/workload-spec/spec";
 import type { Api, Written } from "../context/api.ts";
 import { refuseMovedCredential } from "../secret/moved-credential.ts";
 import type { Invocation } from "../shell/command.ts";

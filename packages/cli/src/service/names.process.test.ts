@@ -2,9 +2,9 @@
 import { spawnSync } from "node:child_process";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
-import type { ServiceShown } from "@aether/core/service/routes";
-import { dig, digShort, hasDig, namedProgram, startBind } from "@aether/node/names/testing/servers";
+import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
+import type { ServiceShown } from "@aether/core/internal/service/routes";
+import { dig, digShort, hasDig, namedProgram, startBind } from "@aether/node/internal/names/testing/servers";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { exit } from "../shell/failure.ts";
 import { Operator } from "../testing/operator.ts";

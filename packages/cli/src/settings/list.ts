@@ -1,4 +1,4 @@
-import { settingKey } from "@aether/core/kernel/grammar";
+import { settingKey } from "@aether/core/internal/kernel/grammar";
 import { connect } from "../context/connection.ts";
 import { listItems } from "../context/list-items.ts";
 import type { Invocation, Run } from "../shell/command.ts";

@@ -1,7 +1,7 @@
 /** Reading and writing settings over the API. */
 import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { settingKey } from "@aether/core/kernel/grammar";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { settingKey } from "@aether/core/internal/kernel/grammar";
 import type { Api, CallOptions, SettingAnswer, SettingWritten } from "../context/api.ts";
 import type { ListRoute } from "../context/list-items.ts";
 import type { Invocation } from "../shell/command.ts";

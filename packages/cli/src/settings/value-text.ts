@@ -1,5 +1,5 @@
 /** Setting values on the command line. */
-import { alteredNumber, quoteAlteredNumbers } from "@aether/core/kernel/json-numbers";
+import { alteredNumber, quoteAlteredNumbers } from "@aether/core/internal/kernel/json-numbers";
 import { printable } from "../shell/printable.ts";
 
 const shownChars = 60;

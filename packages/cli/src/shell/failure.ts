@@ -1,5 +1,5 @@
 /** How a command ends when it does not do what was asked. */
-import { reasons, type Reason } from "@aether/core/kernel/command";
+import { reasons, type Reason } from "@aether/core/internal/kernel/command";
 
 /** The exit codes are a promise to scripts. */
 export const exit = { done: 0, failed: 1, usage: 2, notFound: 3, rejected: 4, notReady: 5, interrupted: 130 } as const;

@@ -1,7 +1,7 @@
 /** Changes single fields of a thing that the API replaces whole. */
 import { randomUUID } from "node:crypto";
 import * as Schema from "effect/Schema";
-import { faultsOf } from "@aether/core/kernel/define";
+import { faultsOf } from "@aether/core/internal/kernel/define";
 import type { CallOptions } from "../context/api.ts";
 import type { Invocation } from "../shell/command.ts";
 import { Failure, usage } from "../shell/failure.ts";

@@ -2,9 +2,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { ArtifactShown } from "@aether/core/artifact/routes";
-import type { WorkloadShown } from "@aether/core/scheduler/shapes";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { ArtifactShown } from "@aether/core/internal/artifact/routes";
+import type { WorkloadShown } from "@aether/core/internal/scheduler/shapes";
 import { openStream } from "../access/stream.ts";
 import { connectContext } from "../context/connection.ts";
 import { readContexts } from "../context/contexts.ts";

@@ -5,9 +5,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { serveFake, type FaultPlan, type ServedFake } from "@aether/cloud/testing/http-fake";
-import type { Machines } from "@aether/cloud/testing/machines";
-import { openMachineRoom, type MachineRoom, type MachineRoomOptions } from "@aether/node/testing/machine-room";
+import { serveFake, type FaultPlan, type ServedFake } from "@aether/cloud/internal/testing/http-fake";
+import type { Machines } from "@aether/cloud/internal/testing/machines";
+import { openMachineRoom, type MachineRoom, type MachineRoomOptions } from "@aether/node/internal/testing/machine-room";
 import { compileCache } from "./built-command.ts";
 import type { Vendor } from "./cloud-vendors.ts";
 import { Operator, type Ended, type Running } from "./operator.ts";

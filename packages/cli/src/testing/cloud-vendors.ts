@@ -1,15 +1,15 @@
 /** Fakes of the vendors for process tests: what they answer over HTTP, what an operator has, what a machine has of its own. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fakeDefaults as awsDefaults, FakeEc2 } from "@aether/cloud/testing/aws/fake";
-import { FakeMetadata } from "@aether/cloud/testing/aws/fake-metadata";
-import { FakeAzure, operator as azureOperator, place as azurePlace } from "@aether/cloud/testing/azure/fake";
-import { FakeGcp, region as gcpRegion } from "@aether/cloud/testing/gcp/fake";
-import { credentialFiles, project } from "@aether/cloud/testing/gcp/tokens";
-import { FakeHetzner } from "@aether/cloud/testing/hetzner/fake";
-import { fakeDefaults as hetznerDefaults } from "@aether/cloud/testing/hetzner/options";
-import type { VendorFake } from "@aether/cloud/testing/http-fake";
-import type { Machines } from "@aether/cloud/testing/machines";
+import { fakeDefaults as awsDefaults, FakeEc2 } from "@aether/cloud/internal/testing/aws/fake";
+import { FakeMetadata } from "@aether/cloud/internal/testing/aws/fake-metadata";
+import { FakeAzure, operator as azureOperator, place as azurePlace } from "@aether/cloud/internal/testing/azure/fake";
+import { FakeGcp, region as gcpRegion } from "@aether/cloud/internal/testing/gcp/fake";
+import { credentialFiles, project } from "@aether/cloud/internal/testing/gcp/tokens";
+import { FakeHetzner } from "@aether/cloud/internal/testing/hetzner/fake";
+import { fakeDefaults as hetznerDefaults } from "@aether/cloud/internal/testing/hetzner/options";
+import type { VendorFake } from "@aether/cloud/internal/testing/http-fake";
+import type { Machines } from "@aether/cloud/internal/testing/machines";
 
 export interface Vendor {
   readonly fake: VendorFake;

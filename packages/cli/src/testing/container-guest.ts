@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { appendFileSync, cpSync } from "node:fs";
 import { join } from "node:path";
-import { bootGuest, guestObstacle, type Guest } from "@aether/node/testing/guest/guest";
-import { buildExampleImage } from "@aether/node/testing/image-registry";
+import { bootGuest, guestObstacle, type Guest } from "@aether/node/internal/testing/guest/guest";
+import { buildExampleImage } from "@aether/node/internal/testing/image-registry";
 import { waitFor } from "../shell/wait.ts";
 import { Operator } from "./operator.ts";
 

@@ -5,9 +5,9 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { serveFake, type VendorFake } from "@aether/cloud/testing/http-fake";
-import type { Machines } from "@aether/cloud/testing/machines";
-import { openMachineRoom } from "@aether/node/testing/machine-room";
+import { serveFake, type VendorFake } from "@aether/cloud/internal/testing/http-fake";
+import type { Machines } from "@aether/cloud/internal/testing/machines";
+import { openMachineRoom } from "@aether/node/internal/testing/machine-room";
 import { aws, azure, gcp, hetzner, type Vendor } from "./cloud-vendors.ts";
 
 const vendors: Readonly<Record<string, (machines: Machines) => Vendor>> = { hetzner, aws, gcp, azure };

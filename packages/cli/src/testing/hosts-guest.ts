@@ -1,7 +1,7 @@
 /** `npm run hosts-guest`: a cluster of one QEMU guest and two machines of the lab goes through power cuts, an upgrade and destroy. */
 import assert from "node:assert/strict";
-import { buildGuest, type Guest } from "@aether/cloud/testing/hosts/guest";
-import { HostsLab, labObstacle } from "@aether/cloud/testing/hosts/lab";
+import { buildGuest, type Guest } from "@aether/cloud/internal/testing/hosts/guest";
+import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import type { ClusterView } from "../members/members.ts";
 import { waitFor } from "../shell/wait.ts";
 import { operatorIn } from "./hosts-operator.ts";

@@ -1,7 +1,7 @@
 /** `npm run hosts-lab`: five machines to log in to until Ctrl-C, for trying out a cluster on one's own machines. */
 import { join } from "node:path";
-import { sudoPassword } from "@aether/cloud/testing/hosts/debian-root";
-import { HostsLab, labObstacle } from "@aether/cloud/testing/hosts/lab";
+import { sudoPassword } from "@aether/cloud/internal/testing/hosts/debian-root";
+import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import { builtCommand } from "./built-command.ts";
 
 const obstacle = labObstacle();

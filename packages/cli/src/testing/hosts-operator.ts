@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { HostsLab } from "@aether/cloud/testing/hosts/lab";
+import type { HostsLab } from "@aether/cloud/internal/testing/hosts/lab";
 import { Operator } from "./operator.ts";
 
 /** `entries`: the lines of each `[[hosts]]`. */

@@ -6,9 +6,9 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { awaitEnd, signalProcess } from "@aether/cloud/local/process-table";
-import { writeRecord, type InstanceRecord } from "@aether/cloud/local/registry";
-import { endWorkIn } from "@aether/node/configuration/agent-folder";
+import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
+import { writeRecord, type InstanceRecord } from "@aether/cloud/internal/local/registry";
+import { endWorkIn } from "@aether/node/internal/configuration/agent-folder";
 import type { Journal } from "../home/journal.ts";
 import { builtCommand, compileCache } from "./built-command.ts";
 

@@ -2,9 +2,9 @@
 import { spawn } from "node:child_process";
 import { readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { awaitEnd, signalProcess, startOf } from "@aether/cloud/local/process-table";
-import { writeRecord } from "@aether/cloud/local/registry";
-import { canShift, fakeTime } from "@aether/node/testing/fake-time";
+import { awaitEnd, signalProcess, startOf } from "@aether/cloud/internal/local/process-table";
+import { writeRecord } from "@aether/cloud/internal/local/registry";
+import { canShift, fakeTime } from "@aether/node/internal/testing/fake-time";
 import type { Operator } from "./operator.ts";
 
 export class ShiftedClock {

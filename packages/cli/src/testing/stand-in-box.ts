@@ -2,13 +2,13 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Agent } from "@aether/node/agent/agent";
-import { WithBox } from "@aether/node/agent/box/with-box";
-import { makeKey } from "@aether/node/agent/keys";
-import type { AgentIdentity } from "@aether/node/agent/ports";
-import { emptyView } from "@aether/node/agent/view";
-import { agentFolder } from "@aether/node/configuration/agent-folder";
-import { idlePorts, joinTestAgent, startTestAgent } from "@aether/node/testing/test-agent";
+import type { Agent } from "@aether/node/internal/agent/agent";
+import { WithBox } from "@aether/node/internal/agent/box/with-box";
+import { makeKey } from "@aether/node/internal/agent/keys";
+import type { AgentIdentity } from "@aether/node/internal/agent/ports";
+import { emptyView } from "@aether/node/internal/agent/view";
+import { agentFolder } from "@aether/node/internal/configuration/agent-folder";
+import { idlePorts, joinTestAgent, startTestAgent } from "@aether/node/internal/testing/test-agent";
 
 export class StandInBox {
   readonly #folder: string;

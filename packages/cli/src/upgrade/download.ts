@@ -1,9 +1,9 @@
 /** A bundle from a URL, in the form that `bundle_url` has: its digest is part of it. */
 import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
-import { open } from "@aether/cloud/http/outbound";
-import { parseBundleUrl } from "@aether/node/enrolment/start-script";
-import { bundleBytesMax, sha256Of } from "@aether/node/release/archive";
+import { open } from "@aether/cloud/internal/http/outbound";
+import { parseBundleUrl } from "@aether/node/internal/enrolment/start-script";
+import { bundleBytesMax, sha256Of } from "@aether/node/internal/release/archive";
 import { exit, Failure, usage } from "../shell/failure.ts";
 import type { Shell } from "../shell/shell.ts";
 

@@ -1,14 +1,14 @@
 /** Members of 0.1.0 on this computer: the command writes their folder of releases, and restarts them with its own aetherd. */
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { clusterLabels } from "@aether/cloud/labels";
-import { firstRelease, firstReleaseId } from "@aether/core/upgrade/versions";
-import { runProgram } from "@aether/node/release/archive";
-import { nothingSelected, ReleaseFolder } from "@aether/node/release/folder";
-import { ownPlatform } from "@aether/node/release/identify";
-import type { ProgramFiles } from "@aether/node/release/program";
-import { preserve, stageBundle } from "@aether/node/release/staging";
-import { lackOfRoom } from "@aether/node/release/upload";
+import { clusterLabels } from "@aether/cloud/internal/labels";
+import { firstRelease, firstReleaseId } from "@aether/core/internal/upgrade/versions";
+import { runProgram } from "@aether/node/internal/release/archive";
+import { nothingSelected, ReleaseFolder } from "@aether/node/internal/release/folder";
+import { ownPlatform } from "@aether/node/internal/release/identify";
+import type { ProgramFiles } from "@aether/node/internal/release/program";
+import { preserve, stageBundle } from "@aether/node/internal/release/staging";
+import { lackOfRoom } from "@aether/node/internal/release/upload";
 import { localProvider, requireJournal, withClusterLock } from "../provider/local-cluster.ts";
 import type { ClusterView, MemberView } from "../members/members.ts";
 import { provider } from "../provider/provider-call.ts";

@@ -1,11 +1,11 @@
 /** Members of 0.1.0 on machines: their folder of releases is written over the person's own ssh, and /opt/aether is replaced once. */
 import { createReadStream } from "node:fs";
-import { hostOf } from "@aether/core/config/hosts-settings";
-import { parseAddress } from "@aether/core/kernel/address";
-import { firstRelease, firstReleaseId } from "@aether/core/upgrade/versions";
-import { quoted } from "@aether/core/text/shell-quote";
-import { bundleMark, paths } from "@aether/node/enrolment/start-script";
-import { nothingSelected, parseSelection } from "@aether/node/release/folder";
+import { hostOf } from "@aether/core/internal/config/hosts-settings";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { firstRelease, firstReleaseId } from "@aether/core/internal/upgrade/versions";
+import { quoted } from "@aether/core/internal/text/shell-quote";
+import { bundleMark, paths } from "@aether/node/internal/enrolment/start-script";
+import { nothingSelected, parseSelection } from "@aether/node/internal/release/folder";
 import type { MemberView } from "../members/members.ts";
 import { onHosts, ownLogins } from "../provider/hosts-access.ts";
 import { exit, Failure } from "../shell/failure.ts";

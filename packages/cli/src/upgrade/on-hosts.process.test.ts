@@ -1,7 +1,7 @@
 /** Upgrades under a real systemd: one member over its API, and one of the first release over ssh and sudo. */
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { HostsLab, labObstacle } from "@aether/cloud/testing/hosts/lab";
+import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import type { StatusView } from "../cluster/status.ts";
 import { exit } from "../shell/failure.ts";
 import { operatorIn } from "../testing/hosts-operator.ts";

@@ -1,10 +1,10 @@
 /** Asks for jobs on volumes, follows them, and reads catalogs. */
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { CatalogShown, JobShown } from "@aether/core/volume-backup/shapes";
-import { snapshotNamePattern, volumeIdPattern } from "@aether/core/volume-job/limits";
-import type { JobTask, Outcome } from "@aether/core/volume-job/shapes";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { CatalogShown, JobShown } from "@aether/core/internal/volume-backup/shapes";
+import { snapshotNamePattern, volumeIdPattern } from "@aether/core/internal/volume-job/limits";
+import type { JobTask, Outcome } from "@aether/core/internal/volume-job/shapes";
 import type { Api, Written } from "../context/api.ts";
 import { allItems } from "../context/list-items.ts";
 import { withFeature } from "../context/with-feature.ts";

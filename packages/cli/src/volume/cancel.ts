@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { exit, Failure } from "../shell/failure.ts";
 import { printResult } from "../shell/result.ts";
 import { followJob, withBackups } from "./backup-api.ts";

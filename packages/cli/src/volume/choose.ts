@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Written } from "../context/api.ts";
 import { requireVolume } from "../placement/volumes.ts";
 import type { Run } from "../shell/command.ts";

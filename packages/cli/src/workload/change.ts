@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { readTarget } from "../access/instances.ts";
 import type { Api, Written } from "../context/api.ts";
 import { readWorkload } from "../placement/read.ts";

@@ -1,13 +1,13 @@
 /** A workload file on this computer, and the files beside it. */
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, extname, resolve } from "node:path";
-import type { ConfigError } from "@aether/core/config/cluster-file";
-import { decodeToml } from "@aether/core/config/toml-text";
-import { decodeText, plainLines } from "@aether/core/text/decode-text";
-import { parseWorkloadFile, type ParsedWorkload } from "@aether/core/workload-file/parse";
-import type { Surroundings } from "@aether/core/workload-file/reader";
-import { isName, name as nameValue } from "@aether/core/workload-file/values";
-import { specBytesMax } from "@aether/core/workload-spec/spec";
+import type { ConfigError } from "@aether/core/internal/config/cluster-file";
+import { decodeToml } from "@aether/core/internal/config/toml-text";
+import { decodeText, plainLines } from "@aether/core/internal/text/decode-text";
+import { parseWorkloadFile, type ParsedWorkload } from "@aether/core/internal/workload-file/parse";
+import type { Surroundings } from "@aether/core/internal/workload-file/reader";
+import { isName, name as nameValue } from "@aether/core/internal/workload-file/values";
+import { specBytesMax } from "@aether/core/internal/workload-spec/spec";
 import { counted } from "../shell/counted.ts";
 import { usage, type Failure } from "../shell/failure.ts";
 import { refuseOtherKind } from "../shell/file-kind.ts";

@@ -1,10 +1,10 @@
 /** Turns the paths, names and tags of a workload file into digests. */
 import { basename } from "node:path";
-import type { ParsedWorkload, Source } from "@aether/core/workload-file/parse";
-import { kindOf, toSpec, type Pinned } from "@aether/core/workload-file/to-spec";
-import { level6Keys } from "@aether/core/workload-spec/level6";
-import type { WorkloadSpec } from "@aether/core/workload-spec/spec";
-import { digestOfFile } from "@aether/node/agent/artifact-folder";
+import type { ParsedWorkload, Source } from "@aether/core/internal/workload-file/parse";
+import { kindOf, toSpec, type Pinned } from "@aether/core/internal/workload-file/to-spec";
+import { level6Keys } from "@aether/core/internal/workload-spec/level6";
+import type { WorkloadSpec } from "@aether/core/internal/workload-spec/spec";
+import { digestOfFile } from "@aether/node/internal/agent/artifact-folder";
 import { resolveArtifact, uploadArtifact, withFileOf } from "../artifact/artifacts.ts";
 import { readProcessors } from "../artifact/processors.ts";
 import { expectCommand, expectRunnable, type Processors } from "../artifact/runnable.ts";

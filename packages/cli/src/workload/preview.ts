@@ -1,12 +1,12 @@
 /** What a dry run says would run. */
-import { durationText } from "@aether/core/config/backup-settings";
-import { lastingPorts } from "@aether/core/service/address";
-import { bytesText } from "@aether/core/text/bytes-text";
-import type { ParsedWorkload } from "@aether/core/workload-file/parse";
-import { toSpec } from "@aether/core/workload-file/to-spec";
-import { checksOf, type Check } from "@aether/core/workload-spec/checks";
-import { nextDueTime } from "@aether/core/workload-spec/schedule";
-import type { Template, WorkloadSpec } from "@aether/core/workload-spec/spec";
+import { durationText } from "@aether/core/internal/config/backup-settings";
+import { lastingPorts } from "@aether/core/internal/service/address";
+import { bytesText } from "@aether/core/internal/text/bytes-text";
+import type { ParsedWorkload } from "@aether/core/internal/workload-file/parse";
+import { toSpec } from "@aether/core/internal/workload-file/to-spec";
+import { checksOf, type Check } from "@aether/core/internal/workload-spec/checks";
+import { nextDueTime } from "@aether/core/internal/workload-spec/schedule";
+import type { Template, WorkloadSpec } from "@aether/core/internal/workload-spec/spec";
 import { momentText } from "../shell/moment.ts";
 import { commandText, factLines, specFacts } from "./spec-text.ts";
 

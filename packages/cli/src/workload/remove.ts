@@ -1,4 +1,4 @@
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Api } from "../context/api.ts";
 import { readWorkload } from "../placement/read.ts";
 import type { Invocation, Run } from "../shell/command.ts";

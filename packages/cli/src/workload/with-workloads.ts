@@ -1,5 +1,5 @@
 /** A connection for a command about workloads. It explains misspelt names, and the refusals of a cluster that is too old. */
-import { nearest } from "@aether/core/kernel/nearest";
+import { nearest } from "@aether/core/internal/kernel/nearest";
 import type { Connection } from "../context/connection.ts";
 import { allItems } from "../context/list-items.ts";
 import { withFeature } from "../context/with-feature.ts";

@@ -1,6 +1,6 @@
 /** Judges hosts, and the connections between them, without changing any. */
 import { existsSync } from "node:fs";
-import type { Host } from "@aether/core/config/hosts-settings";
+import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { CloudFailure } from "../failure.ts";
 import { passed, refused, warned } from "../preflight.ts";
 import type { PreflightCheck } from "../provider.ts";

@@ -1,5 +1,5 @@
 /** What a host says about itself. Asking leaves nothing on it. */
-import type { Host } from "@aether/core/config/hosts-settings";
+import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { parseClaim, type Installation } from "./installations.ts";
 import type { Logins } from "./logins.ts";
 import { plainLines } from "./program.ts";

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { value as reveal } from "effect/Redacted";
-import type { Host, HostsSettings } from "@aether/core/config/hosts-settings";
+import type { Host, HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { adoptionFault } from "../adoption.ts";
 import { bookKeys, bookKeysIn, specDigest, withoutBook } from "../derivation.ts";
 import { CloudFailure } from "../failure.ts";

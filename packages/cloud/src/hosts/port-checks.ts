@@ -1,9 +1,9 @@
 /** Whether a node's port can be reached, tried before there is a node. */
 import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
-import type { Host } from "@aether/core/config/hosts-settings";
-import { parseAddress } from "@aether/core/kernel/address";
-import { quoted } from "@aether/core/text/shell-quote";
+import type { Host } from "@aether/core/internal/config/hosts-settings";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { quoted } from "@aether/core/internal/text/shell-quote";
 import { errnoOf } from "../local/durable-file.ts";
 import type { Logins } from "./logins.ts";
 import { lastWords, plainLines } from "./program.ts";

@@ -1,6 +1,6 @@
 /** Switches a host by its `power_command`, in the words of `ipmitool chassis power`. */
 import { millis } from "effect/Duration";
-import type { Host } from "@aether/core/config/hosts-settings";
+import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { CloudFailure } from "../failure.ts";
 import { systemClock } from "../http/clock.ts";
 import { pollUntil } from "../polling.ts";

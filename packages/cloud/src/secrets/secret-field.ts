@@ -1,6 +1,6 @@
 /** What all keepers of secrets have in common: the grammar of a path, and a field of a value that is JSON. */
 
-import { quoteAlteredNumbers } from "@aether/core/kernel/json-numbers";
+import { quoteAlteredNumbers } from "@aether/core/internal/kernel/json-numbers";
 
 /** The path of `${secrets:path@version#field}`. */
 export const secretPathGrammar = /^[A-Za-z0-9][A-Za-z0-9_./-]{0,255}$/;

@@ -1,5 +1,5 @@
 /** What a smoke does when the vendor is not as it should be. */
-import type { CloudName } from "@aether/core/config/cloud-settings";
+import type { CloudName } from "@aether/core/internal/config/cloud-settings";
 import { describe, expect, it } from "vitest";
 import type { CloudProvider } from "../provider.ts";
 import { makeAwsWorld } from "../testing/aws/world.ts";

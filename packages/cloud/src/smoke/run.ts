@@ -2,7 +2,7 @@
 import { minutes } from "effect/Duration";
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
-import type { CloudSettings } from "@aether/core/config/cloud-settings";
+import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { Clock } from "../http/clock.ts";
 import { clusterLabels, nodeLabels } from "../labels.ts";
 import { machineOf, zonesOf } from "../machine.ts";

@@ -1,6 +1,6 @@
 /** Which machine a smoke makes: the cheapest that each vendor starts in a minute, or what a cluster file says. */
-import { parseClusterFile, renderConfigError } from "@aether/core/config/cluster-file";
-import { type CloudName, type CloudSettings } from "@aether/core/config/cloud-settings";
+import { parseClusterFile, renderConfigError } from "@aether/core/internal/config/cluster-file";
+import { type CloudName, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
 
 const places: Readonly<Record<CloudName, string>> = {
   hetzner: 'region = "fsn1"\ninstance_type = "cx23"',

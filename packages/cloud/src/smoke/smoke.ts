@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { cloudNames } from "@aether/core/config/cloud-settings";
+import { cloudNames } from "@aether/core/internal/config/cloud-settings";
 import { toMillis } from "effect/Duration";
 import { CloudFailure } from "../failure.ts";
 import { processSeams, providerOf } from "../provider-of.ts";

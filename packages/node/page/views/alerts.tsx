@@ -7,8 +7,8 @@ import type {
   EpisodeShown,
   SilenceList,
   SilenceShown,
-} from "@aether/core/alert/shapes";
-import { apiPaths } from "@aether/core/api/client-paths";
+} from "@aether/core/internal/alert/shapes";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { useWorld } from "../data/use-read.ts";
 import { Action, Field } from "../parts/action.tsx";
 import { Card, Empty, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";

@@ -1,9 +1,14 @@
 /** An agent: it stores each view, hands it to the node's work, and reports what came of it. The rules are in docs/internals/agents.md. */
-import { agentFrameBytesMax, successionStatement, type Frame, type MemberFrame } from "@aether/core/agent-protocol/frames";
-import type { Report } from "@aether/core/agent/events";
-import { bidTopic } from "@aether/core/bid/protocol";
-import { compareEpochs, type Epoch } from "@aether/core/kernel/view";
-import { needsLease } from "@aether/core/workload-spec/lease";
+import {
+  agentFrameBytesMax,
+  successionStatement,
+  type Frame,
+  type MemberFrame,
+} from "@aether/core/internal/agent-protocol/frames";
+import type { Report } from "@aether/core/internal/agent/events";
+import { bidTopic } from "@aether/core/internal/bid/protocol";
+import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
+import { needsLease } from "@aether/core/internal/workload-spec/lease";
 import { addedAddresses } from "./join-settings.ts";
 import type { AgentIdentity, AgentPorts, Ending, Orders, View } from "./ports.ts";
 import { Receipts } from "./receipts.ts";

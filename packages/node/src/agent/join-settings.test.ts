@@ -1,4 +1,4 @@
-import { nodeName } from "@aether/core/kernel/grammar";
+import { nodeName } from "@aether/core/internal/kernel/grammar";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { checkedAddresses, nameOfHost } from "./join-settings.ts";

@@ -1,7 +1,7 @@
 /** What an agent keeps, and what it needs of its machine. The process and the simulator differ only in these. */
-import type { Frame, Horizon, Link } from "@aether/core/agent-protocol/frames";
-import type { AgentWarning, Report } from "@aether/core/agent/events";
-import type { Epoch } from "@aether/core/kernel/view";
+import type { Frame, Horizon, Link } from "@aether/core/internal/agent-protocol/frames";
+import type { AgentWarning, Report } from "@aether/core/internal/agent/events";
+import type { Epoch } from "@aether/core/internal/kernel/view";
 
 /** Who the agent is. Its private key is the dialler's. */
 export interface AgentIdentity {

@@ -1,6 +1,6 @@
 /** Which states the cluster has recorded. One frame is under way at a time, and it holds each thing's newest state. */
-import { agentFrameBytesMax, receiptsMax, type Frame } from "@aether/core/agent-protocol/frames";
-import type { Epoch } from "@aether/core/kernel/view";
+import { agentFrameBytesMax, receiptsMax, type Frame } from "@aether/core/internal/agent-protocol/frames";
+import type { Epoch } from "@aether/core/internal/kernel/view";
 import type { AgentPorts } from "./ports.ts";
 
 const statesBytesMax = agentFrameBytesMax - 1024;

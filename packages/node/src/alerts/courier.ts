@@ -1,14 +1,19 @@
 /** Serves one receiver for one leadership, one step at a time. Its own times are monotonic. */
-import { alerts, type Alert } from "@aether/core/alert/state";
-import type { World } from "@aether/core/kernel/world";
-import { OrderNotification, RecordHeartbeat, RecordNotification, RecordReceiverTest } from "@aether/core/receiver/commands";
-import { clusterOf } from "@aether/core/receiver/decide";
-import type { Message } from "@aether/core/receiver/events";
-import { standingOf } from "@aether/core/receiver/news";
-import { receivers, type ReceiverRow } from "@aether/core/receiver/state";
-import type { Target } from "@aether/core/receiver/target";
-import { keyOf, type Notification } from "@aether/core/receiver/text";
-import type { Clock } from "@aether/raft/types";
+import { alerts, type Alert } from "@aether/core/internal/alert/state";
+import type { World } from "@aether/core/internal/kernel/world";
+import {
+  OrderNotification,
+  RecordHeartbeat,
+  RecordNotification,
+  RecordReceiverTest,
+} from "@aether/core/internal/receiver/commands";
+import { clusterOf } from "@aether/core/internal/receiver/decide";
+import type { Message } from "@aether/core/internal/receiver/events";
+import { standingOf } from "@aether/core/internal/receiver/news";
+import { receivers, type ReceiverRow } from "@aether/core/internal/receiver/state";
+import type { Target } from "@aether/core/internal/receiver/target";
+import { keyOf, type Notification } from "@aether/core/internal/receiver/text";
+import type { Clock } from "@aether/raft/internal/types";
 import { BackOff } from "../runner/back-off.ts";
 import type { ControllerContext } from "../runner/controller.ts";
 

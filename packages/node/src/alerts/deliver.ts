@@ -1,9 +1,9 @@
 /** Makes one attempt to reach a receiver. A fault names codes only: an address may be a secret, and an answer may repeat one. */
-import { open, OutboundFault } from "@aether/cloud/http/outbound";
-import { BadProxySetting } from "@aether/cloud/http/proxy";
-import { trustSystemAuthorities } from "@aether/cloud/http/system-authorities";
-import type { Target } from "@aether/core/receiver/target";
-import { jsonOf, type Notification } from "@aether/core/receiver/text";
+import { open, OutboundFault } from "@aether/cloud/internal/http/outbound";
+import { BadProxySetting } from "@aether/cloud/internal/http/proxy";
+import { trustSystemAuthorities } from "@aether/cloud/internal/http/system-authorities";
+import type { Target } from "@aether/core/internal/receiver/target";
+import { jsonOf, type Notification } from "@aether/core/internal/receiver/text";
 import { alertCommandTopic, commandMs, runAlertCommand } from "../agent/alert-command.ts";
 import { version } from "../process/version.ts";
 import type { Question, Reply } from "../sessions/questions.ts";

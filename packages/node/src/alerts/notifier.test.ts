@@ -1,14 +1,14 @@
 /** The shipped controller over a world of rules, with time that the test moves. */
-import { AlertBench, minutes } from "@aether/core/alert-judge/testing/alert-bench";
-import { AcknowledgeAlerts, SilenceAlerts } from "@aether/core/alert/commands";
-import { PauseReceiver, ResumeReceiver, SetReceiver } from "@aether/core/receiver/commands";
-import { receiver } from "@aether/core/receiver/receiver";
-import { receivers } from "@aether/core/receiver/state";
-import type { ReceiverSpec } from "@aether/core/receiver/target";
-import { spec } from "@aether/core/receiver/testing/samples";
-import { textOf, titleOf, type Notification } from "@aether/core/receiver/text";
-import { memberOf } from "@aether/core/testing/rules-bench";
-import type { Answer } from "@aether/store/types";
+import { AlertBench, minutes } from "@aether/core/internal/alert-judge/testing/alert-bench";
+import { AcknowledgeAlerts, SilenceAlerts } from "@aether/core/internal/alert/commands";
+import { PauseReceiver, ResumeReceiver, SetReceiver } from "@aether/core/internal/receiver/commands";
+import { receiver } from "@aether/core/internal/receiver/receiver";
+import { receivers } from "@aether/core/internal/receiver/state";
+import type { ReceiverSpec } from "@aether/core/internal/receiver/target";
+import { spec } from "@aether/core/internal/receiver/testing/samples";
+import { textOf, titleOf, type Notification } from "@aether/core/internal/receiver/text";
+import { memberOf } from "@aether/core/internal/testing/rules-bench";
+import type { Answer } from "@aether/store/internal/types";
 import { expect, it } from "vitest";
 import type { Reconciler } from "../runner/controller.ts";
 import { notifierController } from "./notifier.ts";

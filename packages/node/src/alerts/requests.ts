@@ -1,8 +1,8 @@
 /** The HTTP requests that carry a message to each kind of receiver. Nothing in a message becomes markup or a mention. */
 import { createHmac } from "node:crypto";
-import { incidentsOf, opensIncident } from "@aether/core/receiver/incidents";
-import type { Target } from "@aether/core/receiver/target";
-import { cut, groupText, groupTitle, jsonOf, textOf, titleOf, type Notification } from "@aether/core/receiver/text";
+import { incidentsOf, opensIncident } from "@aether/core/internal/receiver/incidents";
+import type { Target } from "@aether/core/internal/receiver/target";
+import { cut, groupText, groupTitle, jsonOf, textOf, titleOf, type Notification } from "@aether/core/internal/receiver/text";
 
 export type HttpTarget = Exclude<Target, { readonly type: "email" | "command" }>;
 

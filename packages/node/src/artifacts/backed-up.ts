@@ -1,12 +1,12 @@
 /** Which artifacts the kept backups name. */
-import { artifactBackup, isDesiredArtifact } from "@aether/core/artifact/restore";
-import { parseThing } from "@aether/core/backup/thing-files";
-import { registry } from "@aether/core/registry";
-import { changedFiles } from "@aether/store/backup/changed-files";
-import { textOf } from "@aether/store/backup/reading";
-import type { Repository } from "@aether/store/git/repository";
-import { Steps } from "@aether/store/git/steps";
-import { ownPace } from "@aether/store/pace";
+import { artifactBackup, isDesiredArtifact } from "@aether/core/internal/artifact/restore";
+import { parseThing } from "@aether/core/internal/backup/thing-files";
+import { registry } from "@aether/core/internal/registry";
+import { changedFiles } from "@aether/store/internal/backup/changed-files";
+import { textOf } from "@aether/store/internal/backup/reading";
+import type { Repository } from "@aether/store/internal/git/repository";
+import { Steps } from "@aether/store/internal/git/steps";
+import { ownPace } from "@aether/store/internal/pace";
 
 /** Sizes by digest. It reads only what differs from one commit to the next. */
 export async function artifactsInBackups(repository: Repository, signal: AbortSignal): Promise<Map<string, number>> {

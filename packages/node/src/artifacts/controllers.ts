@@ -1,14 +1,14 @@
 /** What members do about artifacts by themselves: fetch, verify, collect, and copy to the backups' remote. */
-import { heldMs } from "@aether/core/artifact/decide";
-import { shortDigest } from "@aether/core/artifact/names";
-import { artifacts, usersOf } from "@aether/core/artifact/state";
-import { RecordArtifactCopies } from "@aether/core/backup-job/commands";
-import { whyCharsMax } from "@aether/core/backup-job/events";
-import { backups, backupsOf } from "@aether/core/backup-job/state";
-import { theCluster } from "@aether/core/cluster/state";
-import type { Command } from "@aether/core/kernel/command";
-import type { World } from "@aether/core/kernel/world";
-import { Repository } from "@aether/store/git/repository";
+import { heldMs } from "@aether/core/internal/artifact/decide";
+import { shortDigest } from "@aether/core/internal/artifact/names";
+import { artifacts, usersOf } from "@aether/core/internal/artifact/state";
+import { RecordArtifactCopies } from "@aether/core/internal/backup-job/commands";
+import { whyCharsMax } from "@aether/core/internal/backup-job/events";
+import { backups, backupsOf } from "@aether/core/internal/backup-job/state";
+import { theCluster } from "@aether/core/internal/cluster/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { World } from "@aether/core/internal/kernel/world";
+import { Repository } from "@aether/store/internal/git/repository";
 import { readPoint } from "../gateway/operations.ts";
 import { BackOff } from "../runner/back-off.ts";
 import type { ControllerContext, NodeController } from "../runner/controller.ts";

@@ -1,9 +1,9 @@
 /** Artifacts at the backups' remote: plain files in a folder, chunks under refs at a git server. */
 import { fileURLToPath } from "node:url";
-import { hexOf } from "@aether/core/artifact/names";
-import { pushChunks, readChunks } from "@aether/store/git/chunks";
-import type { Remote } from "@aether/store/git/remote";
-import { openLocal } from "@aether/store/git/remote-local";
+import { hexOf } from "@aether/core/internal/artifact/names";
+import { pushChunks, readChunks } from "@aether/store/internal/git/chunks";
+import type { Remote } from "@aether/store/internal/git/remote";
+import { openLocal } from "@aether/store/internal/git/remote-local";
 import { ArtifactFolder, partsOfFile, type ArtifactSource } from "../agent/artifact-folder.ts";
 
 export interface SizedArtifact {

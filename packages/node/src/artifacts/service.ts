@@ -2,12 +2,12 @@
 import { setMaxListeners } from "node:events";
 import { request, type Agent } from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { Copy, RemoteCopy } from "@aether/core/artifact/routes";
-import { parseAddress } from "@aether/core/kernel/address";
-import { artifacts } from "@aether/core/artifact/state";
-import { joinedMembers, type JoinedMember } from "@aether/core/node/state";
-import type { Remote } from "@aether/store/git/remote";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Copy, RemoteCopy } from "@aether/core/internal/artifact/routes";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { artifacts } from "@aether/core/internal/artifact/state";
+import { joinedMembers, type JoinedMember } from "@aether/core/internal/node/state";
+import type { Remote } from "@aether/store/internal/git/remote";
 import { ArtifactFolder, proofOfFile, type ArtifactSource } from "../agent/artifact-folder.ts";
 import { requestRange, silenceMs } from "../agent/artifact-request.ts";
 import type { OperationDeps } from "../gateway/operations.ts";

@@ -1,14 +1,21 @@
 /** Gathers workloads into one question to the nodes, and makes the deciding command of their answers. */
-import { DecideAuctions, type Lot, type Selection } from "@aether/core/auction/commands";
-import { bidTopic, bidVersion, windowMs, type Announcement, type BidRequest, type BidRules } from "@aether/core/bid/protocol";
-import type { Command } from "@aether/core/kernel/command";
-import type { World } from "@aether/core/kernel/world";
-import { rulesOf } from "@aether/core/pool/state";
-import type { Workload } from "@aether/core/scheduler/instances";
-import { reservationOf } from "@aether/core/scheduler/ledger";
-import type { Vacancy } from "@aether/core/scheduler/vacancy";
-import { needsIn } from "@aether/core/secret/needs";
-import type { Constraints } from "@aether/core/workload-spec/spec";
+import { DecideAuctions, type Lot, type Selection } from "@aether/core/internal/auction/commands";
+import {
+  bidTopic,
+  bidVersion,
+  windowMs,
+  type Announcement,
+  type BidRequest,
+  type BidRules,
+} from "@aether/core/internal/bid/protocol";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { World } from "@aether/core/internal/kernel/world";
+import { rulesOf } from "@aether/core/internal/pool/state";
+import type { Workload } from "@aether/core/internal/scheduler/instances";
+import { reservationOf } from "@aether/core/internal/scheduler/ledger";
+import type { Vacancy } from "@aether/core/internal/scheduler/vacancy";
+import { needsIn } from "@aether/core/internal/secret/needs";
+import type { Constraints } from "@aether/core/internal/workload-spec/spec";
 import type { Question, Reply } from "../sessions/questions.ts";
 import type { Candidates } from "./candidates.ts";
 

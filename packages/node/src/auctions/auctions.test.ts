@@ -1,11 +1,11 @@
-import { bidOrder } from "@aether/core/auction/rank";
-import { defaultPool } from "@aether/core/pool/state";
-import { registry } from "@aether/core/registry";
-import { batchBytesMax } from "@aether/core/scheduler/batch";
-import { ScanComparison } from "@aether/core/testing/full-scan";
-import { operator } from "@aether/core/testing/rules-bench";
-import { GiB, specOf } from "@aether/core/workload-spec/testing/specs";
-import { encodeEntry } from "@aether/store/events/entry-codec";
+import { bidOrder } from "@aether/core/internal/auction/rank";
+import { defaultPool } from "@aether/core/internal/pool/state";
+import { registry } from "@aether/core/internal/registry";
+import { batchBytesMax } from "@aether/core/internal/scheduler/batch";
+import { ScanComparison } from "@aether/core/internal/testing/full-scan";
+import { operator } from "@aether/core/internal/testing/rules-bench";
+import { GiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { encodeEntry } from "@aether/store/internal/events/entry-codec";
 import { describe, expect, it } from "vitest";
 import { Market, memory } from "./testing/market.ts";
 

@@ -1,9 +1,9 @@
 /** What the removal of a node must not do to volumes and singletons. */
-import { agents } from "@aether/core/agent/state";
-import { memberOf } from "@aether/core/testing/rules-bench";
-import { GiB, specOf } from "@aether/core/workload-spec/testing/specs";
-import { workloadBackup } from "@aether/core/workload/restore";
-import { workloads } from "@aether/core/workload/state";
+import { agents } from "@aether/core/internal/agent/state";
+import { memberOf } from "@aether/core/internal/testing/rules-bench";
+import { GiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { workloadBackup } from "@aether/core/internal/workload/restore";
+import { workloads } from "@aether/core/internal/workload/state";
 import { expect, it } from "vitest";
 import { Market } from "./testing/market.ts";
 

@@ -1,7 +1,7 @@
-import type { Manifest } from "@aether/core/backup/manifest";
-import { decideRecover } from "@aether/core/cluster-rules/recover";
-import { clusterId, readyCluster } from "@aether/core/testing/rules-bench";
-import type { EventStore } from "@aether/store/types";
+import type { Manifest } from "@aether/core/internal/backup/manifest";
+import { decideRecover } from "@aether/core/internal/cluster-rules/recover";
+import { clusterId, readyCluster } from "@aether/core/internal/testing/rules-bench";
+import type { EventStore } from "@aether/store/internal/types";
 import { describe, expect, it } from "vitest";
 import { checkAudit } from "./audit-check.ts";
 

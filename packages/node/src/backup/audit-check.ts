@@ -1,7 +1,7 @@
 /** Whether a backup's manifest is of this cluster's history: its digest of the audit chain against the one that this member computed. */
-import type { Manifest } from "@aether/core/backup/manifest";
-import { keptEntryOf, theCluster } from "@aether/core/cluster/state";
-import type { EventStore } from "@aether/store/types";
+import type { Manifest } from "@aether/core/internal/backup/manifest";
+import { keptEntryOf, theCluster } from "@aether/core/internal/cluster/state";
+import type { EventStore } from "@aether/store/internal/types";
 
 export interface AuditCheck {
   readonly checked: boolean;

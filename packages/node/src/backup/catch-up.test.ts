@@ -1,12 +1,12 @@
 /** Requests about backups at a member whose repository lacks what the cluster has recorded. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import { registry } from "@aether/core/registry";
-import { memberOf, operator } from "@aether/core/testing/rules-bench";
-import { BackupReader } from "@aether/store/backup/backup-reader";
-import { BackedUp, home as cluster } from "@aether/store/backup/testing/backed-up";
-import type { EventStore } from "@aether/store/types";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { registry } from "@aether/core/internal/registry";
+import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
+import { BackupReader } from "@aether/store/internal/backup/backup-reader";
+import { BackedUp, home as cluster } from "@aether/store/internal/backup/testing/backed-up";
+import type { EventStore } from "@aether/store/internal/types";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { CatchUp } from "./catch-up.ts";
 import type { PeerCopy } from "./copies.ts";

@@ -2,9 +2,9 @@
  * Brings a member's repository up to what the rows say was recorded, when somebody asks for it now: the controller's mirror comes to it a
  * moment later, and a quorum may hold a commit that this member has not fetched yet.
  */
-import { backupsOf } from "@aether/core/backup-job/state";
-import { ObjectDamaged } from "@aether/store/git/object";
-import type { EventStore } from "@aether/store/types";
+import { backupsOf } from "@aether/core/internal/backup-job/state";
+import { ObjectDamaged } from "@aether/store/internal/git/object";
+import type { EventStore } from "@aether/store/internal/types";
 import { holds, lookAt, type PeerCopy } from "./copies.ts";
 import { mirror } from "./mirror.ts";
 import type { RepositoryHome } from "./repository-home.ts";

@@ -1,8 +1,8 @@
 /** The copies of the repository among the members: who holds a commit, and how a new leader comes by what was recorded last. */
-import { memberByNumber } from "@aether/core/node/state";
-import type { NodeId } from "@aether/raft/types";
-import { ObjectDamaged } from "@aether/store/git/object";
-import type { EventStore } from "@aether/store/types";
+import { memberByNumber } from "@aether/core/internal/node/state";
+import type { NodeId } from "@aether/raft/internal/types";
+import { ObjectDamaged } from "@aether/store/internal/git/object";
+import type { EventStore } from "@aether/store/internal/types";
 import { mirror, type MirrorSource } from "./mirror.ts";
 import type { RepositoryHome, RepositoryListing } from "./repository-home.ts";
 

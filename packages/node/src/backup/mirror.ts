@@ -3,10 +3,10 @@
  * that the other has no longer go. Broken off anywhere, it is the repository that it was, with packs that nothing needs yet.
  */
 import { createHash } from "node:crypto";
-import { replaceFile, withFile, type FileFolder, type OpenFile } from "@aether/store/file-folder";
-import { ObjectDamaged } from "@aether/store/git/object";
-import { PackIndex } from "@aether/store/git/pack-index";
-import type { Repository } from "@aether/store/git/repository";
+import { replaceFile, withFile, type FileFolder, type OpenFile } from "@aether/store/internal/file-folder";
+import { ObjectDamaged } from "@aether/store/internal/git/object";
+import { PackIndex } from "@aether/store/internal/git/pack-index";
+import type { Repository } from "@aether/store/internal/git/repository";
 import { packName, type RepositoryHome, type RepositoryListing } from "./repository-home.ts";
 
 /** Another member's repository. Both reject when it does not answer or breaks off. */

@@ -1,8 +1,8 @@
 /** A member's repository in another folder: its line of commits goes on there. */
 import { cp, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
-import { makeFolder } from "@aether/cloud/local/durable-file";
-import { exists } from "@aether/store/log/folder";
+import { makeFolder } from "@aether/cloud/internal/local/durable-file";
+import { exists } from "@aether/store/internal/log/folder";
 
 /**
  * Moves it, also to another disk, or copies it whole before the old one is removed. Resolves false when there is nothing to move, or when

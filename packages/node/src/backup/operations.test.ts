@@ -1,7 +1,7 @@
-import { registry } from "@aether/core/registry";
-import { BackupFault } from "@aether/core/backup/thing-files";
-import type { BackupReader } from "@aether/store/backup/backup-reader";
-import { NoSuchCommit } from "@aether/store/git/repository";
+import { registry } from "@aether/core/internal/registry";
+import { BackupFault } from "@aether/core/internal/backup/thing-files";
+import type { BackupReader } from "@aether/store/internal/backup/backup-reader";
+import { NoSuchCommit } from "@aether/store/internal/git/repository";
 import { describe, expect, it } from "vitest";
 import { reading, type BackupDeps } from "./operations.ts";
 

@@ -1,13 +1,13 @@
 /** What the API's routes about backups do: what there is, what a commit holds and changed, whether it is sound, and what is asked for. */
-import { RequestBackup } from "@aether/core/backup-job/commands";
-import type * as shapes from "@aether/core/backup-job/shapes";
-import { changesMax, listLimitDefault, thingsLimitDefault } from "@aether/core/backup-job/shapes";
-import { backupsOf } from "@aether/core/backup-job/state";
-import { BackupFault } from "@aether/core/backup/thing-files";
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import type { BackupReader } from "@aether/store/backup/backup-reader";
-import { ObjectDamaged, type Oid } from "@aether/store/git/object";
-import { NoSuchCommit } from "@aether/store/git/repository";
+import { RequestBackup } from "@aether/core/internal/backup-job/commands";
+import type * as shapes from "@aether/core/internal/backup-job/shapes";
+import { changesMax, listLimitDefault, thingsLimitDefault } from "@aether/core/internal/backup-job/shapes";
+import { backupsOf } from "@aether/core/internal/backup-job/state";
+import { BackupFault } from "@aether/core/internal/backup/thing-files";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { BackupReader } from "@aether/store/internal/backup/backup-reader";
+import { ObjectDamaged, type Oid } from "@aether/store/internal/git/object";
+import { NoSuchCommit } from "@aether/store/internal/git/repository";
 import { readPoint, submitCommand, type Asked, type OperationDeps } from "../gateway/operations.ts";
 import { checkAudit } from "./audit-check.ts";
 import type { Behind } from "./catch-up.ts";

@@ -2,7 +2,7 @@
 import { request } from "node:https";
 import type { IncomingMessage } from "node:http";
 import * as Schema from "effect/Schema";
-import { parseAddress } from "@aether/core/kernel/address";
+import { parseAddress } from "@aether/core/internal/kernel/address";
 import { tlsAgent, type ClientTlsOptions } from "../identity/tls.ts";
 import { filesMax, type MirrorSource } from "./mirror.ts";
 import { repositoryPath } from "./repository-routes.ts";

@@ -1,15 +1,15 @@
 /** Differences and plans as the API shows them: counted, the first ones field by field, and a digest over all of it. */
 import { createHash } from "node:crypto";
-import type * as shapes from "@aether/core/backup-job/shapes";
-import { changesOf, chosenBy, type KeptThing, type PlannedThing } from "@aether/core/backup/plan";
-import type { WantedThing } from "@aether/core/backup/thing-files";
-import { canonicalJson } from "@aether/core/kernel/canonical-json";
-import { jsonEqual } from "@aether/core/kernel/json";
-import type { Registry } from "@aether/core/kernel/registry";
-import { byText, sortSteps } from "@aether/core/kernel/sort-steps";
-import type { ThingChange } from "@aether/store/backup/types";
-import { readTurns } from "@aether/store/turns";
-import type { FrozenState } from "@aether/store/types";
+import type * as shapes from "@aether/core/internal/backup-job/shapes";
+import { changesOf, chosenBy, type KeptThing, type PlannedThing } from "@aether/core/internal/backup/plan";
+import type { WantedThing } from "@aether/core/internal/backup/thing-files";
+import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
+import { jsonEqual } from "@aether/core/internal/kernel/json";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import { byText, sortSteps } from "@aether/core/internal/kernel/sort-steps";
+import type { ThingChange } from "@aether/store/internal/backup/types";
+import { readTurns } from "@aether/store/internal/turns";
+import type { FrozenState } from "@aether/store/internal/types";
 
 /** A plan without what carries it out. */
 export interface ShownPlan {

@@ -1,7 +1,7 @@
-import { backupsOf } from "@aether/core/backup-job/state";
-import { memberOf, readyCluster } from "@aether/core/testing/rules-bench";
-import type { Pushed } from "@aether/store/git/remote";
-import type { EventStore } from "@aether/store/types";
+import { backupsOf } from "@aether/core/internal/backup-job/state";
+import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
+import type { Pushed } from "@aether/store/internal/git/remote";
+import type { EventStore } from "@aether/store/internal/types";
 import { describe, expect, it } from "vitest";
 import { makeLog } from "../process/log.ts";
 import { Pusher, pushFault } from "./pusher.ts";

@@ -1,12 +1,12 @@
 /** Pushes what was recorded to the remote: again and again until it is taken, and never over what somebody else has put there. */
-import { FailPush, RecordPush } from "@aether/core/backup-job/commands";
-import { backupsOf } from "@aether/core/backup-job/state";
-import { BackupPushedAs } from "@aether/core/backup-job/events";
-import { theCluster } from "@aether/core/cluster/state";
-import type { Command } from "@aether/core/kernel/command";
-import type { Pushed, PushOptions } from "@aether/store/git/remote";
-import { Untrusted } from "@aether/store/git/remote-faults";
-import type { Answer, EventStore } from "@aether/store/types";
+import { FailPush, RecordPush } from "@aether/core/internal/backup-job/commands";
+import { backupsOf } from "@aether/core/internal/backup-job/state";
+import { BackupPushedAs } from "@aether/core/internal/backup-job/events";
+import { theCluster } from "@aether/core/internal/cluster/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { Pushed, PushOptions } from "@aether/store/internal/git/remote";
+import { Untrusted } from "@aether/store/internal/git/remote-faults";
+import type { Answer, EventStore } from "@aether/store/internal/types";
 import type { Log } from "../process/log.ts";
 import { backupFault, type BackupFaultText, shortened } from "./fault.ts";
 import { BackOff } from "../runner/back-off.ts";

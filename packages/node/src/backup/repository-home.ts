@@ -4,11 +4,11 @@
  */
 import { chmod, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { makeFolder } from "@aether/cloud/local/durable-file";
-import { fileFolder, wholeFile, type FileFolder } from "@aether/store/file-folder";
-import { outgoing } from "@aether/store/git/remote-push";
-import { Repository } from "@aether/store/git/repository";
-import { orMissing } from "@aether/store/log/folder";
+import { makeFolder } from "@aether/cloud/internal/local/durable-file";
+import { fileFolder, wholeFile, type FileFolder } from "@aether/store/internal/file-folder";
+import { outgoing } from "@aether/store/internal/git/remote-push";
+import { Repository } from "@aether/store/internal/git/repository";
+import { orMissing } from "@aether/store/internal/log/folder";
 
 export interface RepositoryListing {
   /** The newest commit; null in an empty repository. */

@@ -1,10 +1,10 @@
-import { chosenBy } from "@aether/core/backup/plan";
-import { filesOf, observedFolder, parseThing, type WantedThing } from "@aether/core/backup/thing-files";
-import { reject, type Command, type Reason, type Rejection } from "@aether/core/kernel/command";
-import type { World } from "@aether/core/kernel/world";
-import { registry } from "@aether/core/registry";
-import type { RestorationRow } from "@aether/core/restoration/state";
-import { readyCluster, RulesBench } from "@aether/core/testing/rules-bench";
+import { chosenBy } from "@aether/core/internal/backup/plan";
+import { filesOf, observedFolder, parseThing, type WantedThing } from "@aether/core/internal/backup/thing-files";
+import { reject, type Command, type Reason, type Rejection } from "@aether/core/internal/kernel/command";
+import type { World } from "@aether/core/internal/kernel/world";
+import { registry } from "@aether/core/internal/registry";
+import type { RestorationRow } from "@aether/core/internal/restoration/state";
+import { readyCluster, RulesBench } from "@aether/core/internal/testing/rules-bench";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { RestoreRunner, type Restored, type RestoreProgress, type Submit, type Submitted } from "./restore-runner.ts";

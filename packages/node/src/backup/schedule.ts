@@ -1,5 +1,5 @@
 /** When the leader backs up by itself. Times are monotonic milliseconds of the caller's. */
-import type { BackupSettings } from "@aether/core/config/backup-settings";
+import type { BackupSettings } from "@aether/core/internal/config/backup-settings";
 
 /** A change that is followed by others is backed up after so many debounces at the latest. */
 export const debouncesMax = 10;

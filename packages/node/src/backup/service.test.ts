@@ -1,5 +1,5 @@
-import { RequestBackup } from "@aether/core/backup-job/commands";
-import { readyCluster } from "@aether/core/testing/rules-bench";
+import { RequestBackup } from "@aether/core/internal/backup-job/commands";
+import { readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { expect, it } from "vitest";
 import { makeLog } from "../process/log.ts";
 import { ManualStore } from "../runner/testing/manual-store.ts";

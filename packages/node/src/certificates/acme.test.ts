@@ -5,7 +5,7 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect, it, onTestFinished } from "vitest";
-import { clusterId } from "@aether/core/testing/rules-bench";
+import { clusterId } from "@aether/core/internal/testing/rules-bench";
 import { deriveCa } from "../identity/cluster-ca.ts";
 import { obtainCertificate } from "./acme.ts";
 

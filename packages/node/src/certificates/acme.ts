@@ -3,8 +3,8 @@ import { createPrivateKey, createPublicKey, webcrypto, type KeyObject } from "no
 import type { IncomingHttpHeaders } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { calculateJwkThumbprint, FlattenedSign } from "jose";
-import { exchange } from "@aether/cloud/http/outbound";
-import { retryAfterMsMax, type AcmeServer } from "@aether/core/certificate/events";
+import { exchange } from "@aether/cloud/internal/http/outbound";
+import { retryAfterMsMax, type AcmeServer } from "@aether/core/internal/certificate/events";
 
 export interface AcmeOrder {
   readonly server: AcmeServer;

@@ -1,10 +1,10 @@
 import { X509Certificate } from "node:crypto";
 import { afterEach, expect, it, vi } from "vitest";
-import { SyncCertificate } from "@aether/core/certificate/commands";
-import { certificates, renewalAt } from "@aether/core/certificate/state";
-import { SetRouting } from "@aether/core/routing/commands";
-import { sealedAt } from "@aether/core/secret/state";
-import { memberOf, readyCluster } from "@aether/core/testing/rules-bench";
+import { SyncCertificate } from "@aether/core/internal/certificate/commands";
+import { certificates, renewalAt } from "@aether/core/internal/certificate/state";
+import { SetRouting } from "@aether/core/internal/routing/commands";
+import { sealedAt } from "@aether/core/internal/secret/state";
+import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { routingOf } from "../agent/entrance/testing/instance.ts";
 import { deriveCa, deriveCaKey } from "../identity/cluster-ca.ts";
 import type { Reconciler } from "../runner/controller.ts";

@@ -1,9 +1,17 @@
 /** One check of a chassis: reads every slot, brings its VLANs to what is wanted, and records what it saw afterwards. */
-import { OrderChassisChange, RecordChassis, ReleaseChassisVlans } from "@aether/core/chassis/commands";
-import { slotsMax, wordsMax, type SlotSeen } from "@aether/core/chassis/events";
-import { range, rangesText } from "@aether/core/chassis/ranges";
-import { chassisTable, claimedOn, managedSlots, sorted, wantedIn, without, type ChassisRow } from "@aether/core/chassis/state";
-import { isSameJson } from "@aether/core/kernel/canonical-json";
+import { OrderChassisChange, RecordChassis, ReleaseChassisVlans } from "@aether/core/internal/chassis/commands";
+import { slotsMax, wordsMax, type SlotSeen } from "@aether/core/internal/chassis/events";
+import { range, rangesText } from "@aether/core/internal/chassis/ranges";
+import {
+  chassisTable,
+  claimedOn,
+  managedSlots,
+  sorted,
+  wantedIn,
+  without,
+  type ChassisRow,
+} from "@aether/core/internal/chassis/state";
+import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Gateway } from "../gateway/gateway.ts";
 import type { ControllerContext } from "../runner/controller.ts";
 import { bladeIn, type Blade, type Enclosure, type OpenEnclosure, type Trunk } from "./driver.ts";

@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished } from "vitest";
-import { ChangeChassisVlans, SetChassis } from "@aether/core/chassis/commands";
-import type { Manager } from "@aether/core/chassis/events";
-import { chassisTable, type ChassisRow } from "@aether/core/chassis/state";
-import type { Command } from "@aether/core/kernel/command";
-import { memberOf, readyCluster } from "@aether/core/testing/rules-bench";
-import type { Answer } from "@aether/store/types";
+import { ChangeChassisVlans, SetChassis } from "@aether/core/internal/chassis/commands";
+import type { Manager } from "@aether/core/internal/chassis/events";
+import { chassisTable, type ChassisRow } from "@aether/core/internal/chassis/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
+import type { Answer } from "@aether/store/internal/types";
 import { listAt } from "../management/json.ts";
 import { noPauses } from "../management/testing/fake-device.ts";
 import { chassisController } from "./controller.ts";

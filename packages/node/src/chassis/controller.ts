@@ -1,6 +1,6 @@
 /** The leader's controller of chassis: checks each one after an order, after a failure, and every 10 minutes. */
-import { chassisTable } from "@aether/core/chassis/state";
-import type { Clock } from "@aether/raft/types";
+import { chassisTable } from "@aether/core/internal/chassis/state";
+import type { Clock } from "@aether/raft/internal/types";
 import type { NodeController } from "../runner/controller.ts";
 import { ChassisCheck, type CheckPorts } from "./check.ts";
 

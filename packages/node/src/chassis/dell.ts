@@ -1,7 +1,7 @@
 /** Dell OpenManage Enterprise Modular with SmartFabric. A trunk is the interface profile of a NIC's port. Sources: fixtures/chassis. */
-import type { SlotSeen } from "@aether/core/chassis/events";
-import { range } from "@aether/core/chassis/ranges";
-import { isSameJson } from "@aether/core/kernel/canonical-json";
+import type { SlotSeen } from "@aether/core/internal/chassis/events";
+import { range } from "@aether/core/internal/chassis/ranges";
+import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { at, listAt, objectAt, textAt } from "../management/json.ts";
 import type { Session } from "../management/session.ts";
 import type { Blade, Trunk, Vendor } from "./driver.ts";

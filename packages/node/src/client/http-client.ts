@@ -7,8 +7,8 @@
  */
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { request, type Agent } from "node:https";
-import { parseAddress } from "@aether/core/kernel/address";
-import { reasons, reject, type Reason, type Rejection } from "@aether/core/kernel/command";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { reasons, reject, type Reason, type Rejection } from "@aether/core/internal/kernel/command";
 import { bodyOf, parseJson, textOf } from "./answer-body.ts";
 import { isEndpoint } from "./endpoint.ts";
 import { readFeed, type FeedSource, type LinesCall } from "./feed-reader.ts";

@@ -1,7 +1,7 @@
 /** What can be seen of an address without a certificate that it takes: whether somebody is there, and whose certificate he shows. */
 import { networkInterfaces } from "node:os";
 import { connect } from "node:tls";
-import { isLoopback, parseAddress } from "@aether/core/kernel/address";
+import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
 
 /**
  * `nobody` is said only by the computer that asks, of its own ports. Everything else that is no connection is `unknown`: a firewall, a route

@@ -1,4 +1,4 @@
-import { reject, type Rejection } from "@aether/core/kernel/command";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { WebSocket } from "ws";
 import { hopOptions, keepAlive } from "../agent/streams/hop.ts";
 import { websocketTls, type ClientTlsOptions } from "../identity/tls.ts";

@@ -1,6 +1,6 @@
-import { reject, type Command, type Rejection } from "@aether/core/kernel/command";
-import type { Registry } from "@aether/core/kernel/registry";
-import type { Answer, EventStore, Submission } from "@aether/store/types";
+import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
 import { once } from "node:events";
 import { createServer, type Server } from "node:https";
 import type { AddressInfo } from "node:net";

@@ -4,8 +4,8 @@
  * a command with a request id therefore takes effect once, or its caller is told that nobody knows.
  */
 import { performance } from "node:perf_hooks";
-import { reasons, reject, type Command, type Reason, type Rejection } from "@aether/core/kernel/command";
-import type { Stored } from "@aether/core/kernel/world";
+import { reasons, reject, type Command, type Reason, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Stored } from "@aether/core/internal/kernel/world";
 import type { ClientTlsOptions } from "../identity/tls.ts";
 import { isEndpoint } from "./endpoint.ts";
 import { StreamConnection, type RequestFrame, type ServerHello } from "./stream-connection.ts";

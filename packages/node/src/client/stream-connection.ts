@@ -5,7 +5,7 @@
 import { performance } from "node:perf_hooks";
 import { Packr } from "msgpackr";
 import { WebSocket } from "ws";
-import { apiPaths } from "@aether/core/api/client-paths";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { websocketTls, type ClientTlsOptions } from "../identity/tls.ts";
 import { acknowledgeBytes } from "../transport/slow-link.ts";
 

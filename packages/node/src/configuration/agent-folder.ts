@@ -1,5 +1,5 @@
 /** An agent's data folder on the real disk, for the daemon and for the commands of its box. */
-import { takeLock } from "@aether/cloud/local/lock";
+import { takeLock } from "@aether/cloud/internal/local/lock";
 import { AgentFolder } from "../agent/folder.ts";
 import { writeDurably } from "../member/durable-file.ts";
 

@@ -1,9 +1,9 @@
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseClusterFile, redactConfiguration } from "@aether/core/config/cluster-file";
-import { parseNodeFile, type NodeFile } from "@aether/core/config/node-file";
-import { clusterId, readyCluster, type RulesBench } from "@aether/core/testing/rules-bench";
+import { parseClusterFile, redactConfiguration } from "@aether/core/internal/config/cluster-file";
+import { parseNodeFile, type NodeFile } from "@aether/core/internal/config/node-file";
+import { clusterId, readyCluster, type RulesBench } from "@aether/core/internal/testing/rules-bench";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { makeLog } from "../process/log.ts";
 import { MemberConfiguration } from "./member-configuration.ts";

@@ -4,13 +4,13 @@
  */
 import { dirname, join } from "node:path";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
-import { routesIn } from "@aether/core/config/hosts-settings";
-import { memberSettingsOf, type MemberSettings } from "@aether/core/config/member-settings";
-import { withoutUnsetKeys } from "@aether/core/config/backup-settings";
-import type { NodeFile } from "@aether/core/config/node-file";
-import type { RaftTiming } from "@aether/core/config/raft-timing";
-import { theCluster } from "@aether/core/cluster/state";
-import type { World } from "@aether/core/kernel/world";
+import { routesIn } from "@aether/core/internal/config/hosts-settings";
+import { memberSettingsOf, type MemberSettings } from "@aether/core/internal/config/member-settings";
+import { withoutUnsetKeys } from "@aether/core/internal/config/backup-settings";
+import type { NodeFile } from "@aether/core/internal/config/node-file";
+import type { RaftTiming } from "@aether/core/internal/config/raft-timing";
+import { theCluster } from "@aether/core/internal/cluster/state";
+import type { World } from "@aether/core/internal/kernel/world";
 import type { Log } from "../process/log.ts";
 import { writeDurably } from "../member/durable-file.ts";
 import { rewriteNodeFile } from "./node-file-text.ts";

@@ -1,7 +1,7 @@
 /** The rule of core/config/raft-timing.ts, on real consensus: timings that fit may meet in one cluster, others may not. */
-import { raftDefaults, timingsFit, timingSteps, type RaftTiming } from "@aether/core/config/raft-timing";
-import { makeManualClock } from "@aether/raft/driver/manual-clock";
-import { Cluster } from "@aether/raft/driver/testing/cluster";
+import { raftDefaults, timingsFit, timingSteps, type RaftTiming } from "@aether/core/internal/config/raft-timing";
+import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
+import { Cluster } from "@aether/raft/internal/driver/testing/cluster";
 import { describe, expect, it } from "vitest";
 
 const far: RaftTiming = { tickMs: 500, electionTicks: 20, heartbeatTicks: 2 };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { Role } from "@aether/raft/types";
+import type { Role } from "@aether/raft/internal/types";
 import { graceMaxMs, makeContactClock } from "./contact.ts";
 
 const follower = (leader: number): Role => ({ state: "follower", term: 1, leader });

@@ -2,7 +2,7 @@
  * Whether this member still belongs. A removed member gets no more log, so it cannot learn of its removal from there
  * alone: it also believes what others' rows say, where that cannot be merely old.
  */
-import type { NodeId } from "@aether/raft/types";
+import type { NodeId } from "@aether/raft/internal/types";
 
 /** What a row of noun node says, of this node's name. */
 export interface NodeStanding {

@@ -3,8 +3,8 @@
  * voters agrees on has computed something else from the same log: it must stop serving. Never the majority, and nobody
  * on a tie or on silence.
  */
-import type { NodeId } from "@aether/raft/types";
-import type { StateDigest } from "@aether/store/types";
+import type { NodeId } from "@aether/raft/internal/types";
+import type { StateDigest } from "@aether/store/internal/types";
 
 export interface DigestsOf {
   readonly member: NodeId;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { CoreStatus, Progress, RaftNode } from "@aether/raft/types";
+import type { CoreStatus, Progress, RaftNode } from "@aether/raft/internal/types";
 import { handOver, pickSuccessor } from "./handover.ts";
 
 const progress = (match: number, over: Partial<Progress> = {}): Progress => ({

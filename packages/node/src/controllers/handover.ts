@@ -1,5 +1,5 @@
 /** Handing leadership to somebody else before this member goes away, so that nobody waits for an election. */
-import type { CoreStatus, NodeId, RaftNode } from "@aether/raft/types";
+import type { CoreStatus, NodeId, RaftNode } from "@aether/raft/internal/types";
 
 /** The voter that could lead soonest: heard from lately, and furthest along. Undefined when there is none, or we do not lead. */
 export function pickSuccessor(status: CoreStatus): NodeId | undefined {

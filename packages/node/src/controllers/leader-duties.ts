@@ -1,13 +1,13 @@
 /** The leader's controllers for the Raft group itself: membership, feature level, checkpoints and clocks. */
-import { RaiseFeatureLevel, RecordCheckpoint, RecordLogTimeAhead } from "@aether/core/cluster/commands";
-import { LogTimeAhead } from "@aether/core/cluster/events";
-import { featureLevel } from "@aether/core/cluster/feature-level";
-import { aheadLeastMs } from "@aether/core/cluster/times-ahead";
-import { theCluster } from "@aether/core/cluster/state";
-import { membersOnDuty } from "@aether/core/node/state";
-import { upgradeOf } from "@aether/core/upgrade/state";
-import { settledDayMs } from "@aether/core/upgrade/versions";
-import type { NodeId } from "@aether/raft/types";
+import { RaiseFeatureLevel, RecordCheckpoint, RecordLogTimeAhead } from "@aether/core/internal/cluster/commands";
+import { LogTimeAhead } from "@aether/core/internal/cluster/events";
+import { featureLevel } from "@aether/core/internal/cluster/feature-level";
+import { aheadLeastMs } from "@aether/core/internal/cluster/times-ahead";
+import { theCluster } from "@aether/core/internal/cluster/state";
+import { membersOnDuty } from "@aether/core/internal/node/state";
+import { upgradeOf } from "@aether/core/internal/upgrade/state";
+import { settledDayMs } from "@aether/core/internal/upgrade/versions";
+import type { NodeId } from "@aether/raft/internal/types";
 import type { Log } from "../process/log.ts";
 import type { ClusterClock } from "../member/cluster-clock.ts";
 import type { RunningMember } from "../member/member.ts";

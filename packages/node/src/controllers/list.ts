@@ -1,5 +1,5 @@
 /** The controllers of a member. The daemon and the simulator both start them here, and differ only in the ports that they pass. */
-import type { Registry } from "@aether/core/kernel/registry";
+import type { Registry } from "@aether/core/internal/kernel/registry";
 import { workloadController, type AuctionPorts } from "../auctions/controller.ts";
 import { backupControllers, type BackupPort } from "../backup/passes.ts";
 import { chassisController } from "../chassis/controller.ts";

@@ -1,4 +1,4 @@
-import { clusterId, firstMembers, memberOf, RulesBench } from "@aether/core/testing/rules-bench";
+import { clusterId, firstMembers, memberOf, RulesBench } from "@aether/core/internal/testing/rules-bench";
 import { describe, expect, it } from "vitest";
 import type { MemberAgentFile } from "../configuration/member-agent-file.ts";
 import { memberAgentStep } from "./member-agent.ts";

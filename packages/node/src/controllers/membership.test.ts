@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import type { Command } from "@aether/core/kernel/command";
-import { makePlainWorld } from "@aether/core/kernel/plain-world";
-import { registry } from "@aether/core/registry";
-import { ChangeRefused } from "@aether/raft/errors";
-import type { Change, CoreStatus, Progress, RaftNode } from "@aether/raft/types";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { registry } from "@aether/core/internal/registry";
+import { ChangeRefused } from "@aether/raft/internal/errors";
+import type { Change, CoreStatus, Progress, RaftNode } from "@aether/raft/internal/types";
 import { makeLog } from "../process/log.ts";
 import { factsOf, makeMembershipExecutor } from "./membership.ts";
 

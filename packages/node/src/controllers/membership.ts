@@ -1,6 +1,6 @@
 /** Feeds what Raft shows into the node controller's rule, and does what it says. The rule is core's; this is its executor. */
-import type { Command } from "@aether/core/kernel/command";
-import type { World } from "@aether/core/kernel/world";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { World } from "@aether/core/internal/kernel/world";
 import {
   emptyMemory,
   judgeSilence,
@@ -9,9 +9,9 @@ import {
   type Action,
   type Memory,
   type MembershipFacts,
-} from "@aether/core/node/controller";
-import type { CoreStatus, NodeId, RaftNode } from "@aether/raft/types";
-import type { Answer } from "@aether/store/types";
+} from "@aether/core/internal/node/controller";
+import type { CoreStatus, NodeId, RaftNode } from "@aether/raft/internal/types";
+import type { Answer } from "@aether/store/internal/types";
 import type { Log } from "../process/log.ts";
 
 export interface MembershipExecutorOptions {

@@ -2,8 +2,8 @@
  * Once a second each member hears the others' peer statuses: it learns watermarks, compares digests, and finds out whether it still
  * belongs. Rounds never overlap, and a round that hears nobody changes nothing.
  */
-import type { CoreStatus, NodeId } from "@aether/raft/types";
-import type { EventStore } from "@aether/store/types";
+import type { CoreStatus, NodeId } from "@aether/raft/internal/types";
+import type { EventStore } from "@aether/store/internal/types";
 import { watermarksOfLeader, type Watermarks } from "../member/watermarks.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import { judgeDeparture, type Departure, type Standing } from "./departure.ts";

@@ -2,7 +2,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { parseNodeFile } from "@aether/core/config/node-file";
+import { parseNodeFile } from "@aether/core/internal/config/node-file";
 import { deriveCa } from "../identity/cluster-ca.ts";
 import { freePort } from "../testing/cluster-harness.ts";
 import { LogTail } from "../process/log-tail.ts";

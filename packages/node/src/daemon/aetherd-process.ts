@@ -5,8 +5,8 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Redacted } from "effect/Redacted";
-import type { NodeFile } from "@aether/core/config/node-file";
-import type { EventStore } from "@aether/store/types";
+import type { NodeFile } from "@aether/core/internal/config/node-file";
+import type { EventStore } from "@aether/store/internal/types";
 import { MemberConfiguration } from "../configuration/member-configuration.ts";
 import { makeRefusalLedger, type RefusalLedger } from "../gateway/refusals.ts";
 import { MemberCertificate } from "../identity/member-certificate.ts";

@@ -2,8 +2,8 @@
  * POST /v1/bootstrap: makes this node's folder that of a first voter. It is the only way to a log whose first entry
  * names the voters, so it refuses wherever a cluster could already exist.
  */
-import type * as shapes from "@aether/core/cluster-rules/routes";
-import { reject, type Rejection } from "@aether/core/kernel/command";
+import type * as shapes from "@aether/core/internal/cluster-rules/routes";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { PeerStatus } from "../member/peer-status.ts";
 
 export type BootstrapRequest = typeof shapes.BootstrapRequest.Type;

@@ -1,6 +1,6 @@
 /** Finds the daemon's configuration, parses it, and reads the files it names. */
 import { make as redact, type Redacted } from "effect/Redacted";
-import { parseNodeFile, type NodeFile } from "@aether/core/config/node-file";
+import { parseNodeFile, type NodeFile } from "@aether/core/internal/config/node-file";
 import { readText } from "../configuration/node-file-text.ts";
 import type { TlsMaterial } from "../identity/tls.ts";
 

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { failpointPlaces, type Failpoint } from "@aether/core/kernel/failpoint";
+import { failpointPlaces, type Failpoint } from "@aether/core/internal/kernel/failpoint";
 import { makeFailpoints, readFailpoints, type FailpointPlan } from "./failpoints.ts";
 
 const planOf = (text: string, seed = "7"): FailpointPlan => {

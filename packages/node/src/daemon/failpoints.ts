@@ -8,8 +8,8 @@
 import { createHash } from "node:crypto";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Failpoint, type Failpoints, failpointPlaces } from "@aether/core/kernel/failpoint";
-import { nearest } from "@aether/core/kernel/nearest";
+import { type Failpoint, type Failpoints, failpointPlaces } from "@aether/core/internal/kernel/failpoint";
+import { nearest } from "@aether/core/internal/kernel/nearest";
 import type { Log } from "../process/log.ts";
 
 export type FailpointAction =

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { Broken } from "@aether/raft/errors";
-import { LogDamaged, LogFailed } from "@aether/store/log/errors";
+import { Broken } from "@aether/raft/internal/errors";
+import { LogDamaged, LogFailed } from "@aether/store/internal/log/errors";
 import { reportFatal } from "./fatal-report.ts";
 
 const data = "/var/lib/aether";

@@ -4,9 +4,9 @@
  */
 import { join } from "node:path";
 import { readdir } from "node:fs/promises";
-import { formatLog, openLog } from "@aether/store/log/open";
-import { inspectFolder } from "@aether/store/log/folder";
-import type { LogStorage, NodeId, OpenVerdict } from "@aether/raft/types";
+import { formatLog, openLog } from "@aether/store/internal/log/open";
+import { inspectFolder } from "@aether/store/internal/log/folder";
+import type { LogStorage, NodeId, OpenVerdict } from "@aether/raft/internal/types";
 import type { Watermarks } from "../member/watermarks.ts";
 import { refusedAsRecovered } from "../recovery/recovered-file.ts";
 import { writePeerAddresses, type PeerAddress } from "../member/peer-addresses.ts";

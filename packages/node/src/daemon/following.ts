@@ -1,7 +1,7 @@
 /** What a running member learns from its peers and from the log about itself: statuses, addresses, configuration. */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import type { EventStore } from "@aether/store/types";
+import type { EventStore } from "@aether/store/internal/types";
 import { type ChangingBackups } from "../backup/changing-service.ts";
 import type { PeerTransport } from "../transport/peer-transport.ts";
 import { startMemberAgent } from "../controllers/member-agent.ts";

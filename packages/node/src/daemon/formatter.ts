@@ -1,8 +1,8 @@
 /** How a daemon without a usable data folder gets one: by an operator's bootstrap, or by joining a cluster. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import { retireFolder } from "@aether/store/log/folder";
-import type { EventStore } from "@aether/store/types";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { retireFolder } from "@aether/store/internal/log/folder";
+import type { EventStore } from "@aether/store/internal/types";
 import { clientTls } from "../identity/tls.ts";
 import { readPeerAddresses, type PeerAddress } from "../member/peer-addresses.ts";
 import { gatherStatuses } from "../member/peer-status.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { routeGroups } from "@aether/core/api/routes";
+import { routeGroups } from "@aether/core/internal/api/routes";
 import { handlerFaults } from "../server/handler.ts";
 import { daemonHandlers } from "./handlers.ts";
 

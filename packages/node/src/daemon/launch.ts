@@ -1,7 +1,7 @@
 /** Which release this process is to be: whatever aetherd was started, the one that the data folder selects runs. */
 import { realpathSync } from "node:fs";
-import { awaitEnd, isAlive, ownProcess, signalProcess } from "@aether/cloud/local/process-table";
-import { addressText } from "@aether/core/kernel/address";
+import { awaitEnd, isAlive, ownProcess, signalProcess } from "@aether/cloud/internal/local/process-table";
+import { addressText } from "@aether/core/internal/kernel/address";
 import { clientTls } from "../identity/tls.ts";
 import { makePeerHttp } from "../member/peer-http.ts";
 import { ReleaseFolder, type Selection, type Trial } from "../release/folder.ts";

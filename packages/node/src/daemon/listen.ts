@@ -1,5 +1,5 @@
 /** Opens the daemon's HTTPS server and joins it to the handlers. */
-import { routeGroups } from "@aether/core/api/routes";
+import { routeGroups } from "@aether/core/internal/api/routes";
 import { refusingThePast } from "../past/handlers.ts";
 import { ownConnections } from "../server/connections.ts";
 import { provide } from "../server/handler.ts";

@@ -1,5 +1,5 @@
 /** The answer of a node that has no member taking part, whatever was asked of it. */
-import { reject, type Rejection } from "@aether/core/kernel/command";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Aetherd } from "./aetherd-process.ts";
 
 export function notRunning({ phase }: Pick<Aetherd, "phase">): Rejection {

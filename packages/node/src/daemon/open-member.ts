@@ -1,10 +1,10 @@
 /** Starts the member of a usable data folder, once the rejoin check allows it. */
 import { join } from "node:path";
-import { featureLevel } from "@aether/core/cluster/feature-level";
-import { registry } from "@aether/core/registry";
-import { openSnapshots } from "@aether/store/snapshots";
-import type { EventStore } from "@aether/store/types";
-import type { SnapshotStore } from "@aether/raft/types";
+import { featureLevel } from "@aether/core/internal/cluster/feature-level";
+import { registry } from "@aether/core/internal/registry";
+import { openSnapshots } from "@aether/store/internal/snapshots";
+import type { EventStore } from "@aether/store/internal/types";
+import type { SnapshotStore } from "@aether/raft/internal/types";
 import { PeerSight } from "../alerts/peer-sight.ts";
 import { startMember, type RunningMember } from "../member/member.ts";
 import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";

@@ -1,8 +1,8 @@
 /** What this node says of itself: to its peers in their rounds, and to anyone who asks for /v1/member. */
-import { faultsOfMember } from "@aether/core/alert-rule/member-faults";
-import { aheadLeastMs } from "@aether/core/cluster/times-ahead";
-import { summariseAgents } from "@aether/core/roster/summary";
-import type { EventStore } from "@aether/store/types";
+import { faultsOfMember } from "@aether/core/internal/alert-rule/member-faults";
+import { aheadLeastMs } from "@aether/core/internal/cluster/times-ahead";
+import { summariseAgents } from "@aether/core/internal/roster/summary";
+import type { EventStore } from "@aether/store/internal/types";
 import { composeStatus, levelOf, watermarksNow } from "../member/compose-status.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import type { Aetherd } from "./aetherd-process.ts";

@@ -1,5 +1,5 @@
 /** What the transport says of peers, as few lines: a peer comes up or goes down once, however often it is dialled in vain. */
-import type { NodeId } from "@aether/raft/types";
+import type { NodeId } from "@aether/raft/internal/types";
 import type { TransportEvent } from "../transport/peer-transport.ts";
 import type { Log } from "../process/log.ts";
 

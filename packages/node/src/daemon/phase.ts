@@ -1,6 +1,6 @@
 /** What a daemon is doing. */
-import type { NodeId } from "@aether/raft/types";
-import type { EventStore } from "@aether/store/types";
+import type { NodeId } from "@aether/raft/internal/types";
+import type { EventStore } from "@aether/store/internal/types";
 import type { Services } from "./services.ts";
 import type { StaleServices } from "./stale-services.ts";
 

@@ -1,10 +1,10 @@
 /** Restores of several parts, asked for over HTTP as the CLI does, while daemons are killed. */
-import { chosenBy } from "@aether/core/backup/plan";
-import type { WantedThing } from "@aether/core/backup/thing-files";
-import { reject, type Command, type Rejection } from "@aether/core/kernel/command";
-import { MemoryWorld } from "@aether/core/kernel/memory-world";
-import type { Stored, World } from "@aether/core/kernel/world";
-import { registry } from "@aether/core/registry";
+import { chosenBy } from "@aether/core/internal/backup/plan";
+import type { WantedThing } from "@aether/core/internal/backup/thing-files";
+import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
+import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
+import type { Stored, World } from "@aether/core/internal/kernel/world";
+import { registry } from "@aether/core/internal/registry";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { RestoreRunner, type Restored, type Submit, type Submitted } from "../backup/restore-runner.ts";
 import { leaderOf } from "../testing/cluster-facts.ts";

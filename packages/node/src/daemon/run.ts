@@ -1,8 +1,8 @@
 /** A configured daemon as a process: its server, its signals, its end. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Redacted } from "effect/Redacted";
-import type { NodeFile } from "@aether/core/config/node-file";
-import { failpoints } from "@aether/core/kernel/failpoint";
+import type { NodeFile } from "@aether/core/internal/config/node-file";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import type { TlsMaterial } from "../identity/tls.ts";
 import { serveRoutes } from "./listen.ts";
 import { prepareAetherd, type Aetherd } from "./aetherd-process.ts";

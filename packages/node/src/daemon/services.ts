@@ -1,8 +1,8 @@
 /** Everything that runs beside a member while it takes part: the way to the leader, the rounds, and the controllers. */
 import { randomUUID } from "node:crypto";
-import { registry } from "@aether/core/registry";
-import { systemClock } from "@aether/raft/driver/system-clock";
-import type { EventStore } from "@aether/store/types";
+import { registry } from "@aether/core/internal/registry";
+import { systemClock } from "@aether/raft/internal/driver/system-clock";
+import type { EventStore } from "@aether/store/internal/types";
 import { PeerSight } from "../alerts/peer-sight.ts";
 import { alertControllers } from "../alerts/service.ts";
 import { artifactControllers } from "../artifacts/controllers.ts";

@@ -2,15 +2,15 @@
  * What a member serves while too few others answer its rejoin check: stale reads, streams and secrets, as one that lost its quorum while it
  * ran. It sends and acknowledges nothing in Raft, so the check's purpose is untouched (docs/internals/members.md).
  */
-import { accessRoutes } from "@aether/core/access/routes";
-import { agentPortOf } from "@aether/core/agent-protocol/endpoint";
-import { currentGeneration } from "@aether/core/generation/state";
-import { verdictRoutes } from "@aether/core/health/routes";
-import { reject } from "@aether/core/kernel/command";
-import type { Route } from "@aether/core/kernel/route";
-import { allRoutes } from "@aether/core/api/routes";
-import { registry } from "@aether/core/registry";
-import type { EventStore } from "@aether/store/types";
+import { accessRoutes } from "@aether/core/internal/access/routes";
+import { agentPortOf } from "@aether/core/internal/agent-protocol/endpoint";
+import { currentGeneration } from "@aether/core/internal/generation/state";
+import { verdictRoutes } from "@aether/core/internal/health/routes";
+import { reject } from "@aether/core/internal/kernel/command";
+import type { Route } from "@aether/core/internal/kernel/route";
+import { allRoutes } from "@aether/core/internal/api/routes";
+import { registry } from "@aether/core/internal/registry";
+import type { EventStore } from "@aether/store/internal/types";
 import type { PeerSight } from "../alerts/peer-sight.ts";
 import { makeSwitches } from "../fencing/switches.ts";
 import { makeGateway, type Gateway } from "../gateway/gateway.ts";

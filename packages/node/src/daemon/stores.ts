@@ -1,6 +1,6 @@
 /** What a running member keeps beside its log: backups and artifacts. */
-import { registry } from "@aether/core/registry";
-import type { EventStore } from "@aether/store/types";
+import { registry } from "@aether/core/internal/registry";
+import type { EventStore } from "@aether/store/internal/types";
 import { ArtifactService } from "../artifacts/service.ts";
 import { makePeerRepositories } from "../backup/peer-repository.ts";
 import { makeChangingBackups, type ChangingBackups } from "../backup/changing-service.ts";

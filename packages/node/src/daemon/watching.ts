@@ -1,7 +1,7 @@
 /** What lets people watch the fleet: the history of telemetry, the overview, the past, and the dashboard. */
 import { join } from "node:path";
-import { allRoutes } from "@aether/core/api/routes";
-import { registry } from "@aether/core/registry";
+import { allRoutes } from "@aether/core/internal/api/routes";
+import { registry } from "@aether/core/internal/registry";
 import type { PeerSight } from "../alerts/peer-sight.ts";
 import { pageFiles } from "../dashboard-page/files.ts";
 import { dashboardHandlers } from "../dashboard/handlers.ts";

@@ -1,8 +1,8 @@
 /** What keeps other pages away from the dashboard: the host and origin that a request must name, and the headers of every answer. */
 import type { IncomingHttpHeaders } from "node:http";
-import { socketProtocol } from "@aether/core/dashboard/protocol";
-import { isLoopback } from "@aether/core/kernel/address";
-import { reject, type Rejection } from "@aether/core/kernel/command";
+import { socketProtocol } from "@aether/core/internal/dashboard/protocol";
+import { isLoopback } from "@aether/core/internal/kernel/address";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 
 /** How a connection has come in. */
 export interface Entry {

@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { allRoutes, routeGroups } from "@aether/core/api/routes";
-import { pathPattern } from "@aether/core/kernel/route";
+import { allRoutes, routeGroups } from "@aether/core/internal/api/routes";
+import { pathPattern } from "@aether/core/internal/kernel/route";
 import { describe, expect, it } from "vitest";
 import { sessionRoutes } from "./session-routes.ts";
 

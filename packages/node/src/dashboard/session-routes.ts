@@ -2,8 +2,8 @@
  * What a browser's session may call, beyond its role. A token is easier to steal than a certificate's key, so it gets the page's buttons
  * and nothing that makes a credential, sends a secret elsewhere, or runs new code.
  */
-import { allRoutes, routeGroups } from "@aether/core/api/routes";
-import type { RoutePolicy } from "@aether/core/kernel/route";
+import { allRoutes, routeGroups } from "@aether/core/internal/api/routes";
+import type { RoutePolicy } from "@aether/core/internal/kernel/route";
 
 /** Keys of routes, by their group. */
 const buttons: Readonly<Record<string, readonly string[]>> = {

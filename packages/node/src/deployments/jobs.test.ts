@@ -1,12 +1,12 @@
 /** The jobs of a blueprint: before a release, and on a schedule. */
 import { describe, expect, it } from "vitest";
-import { services } from "@aether/core/application/state";
-import { isInUse } from "@aether/core/artifact/state";
-import { DeploymentRequested } from "@aether/core/deployment/events";
-import { releaseOf as sampleRelease, rolloutOf } from "@aether/core/release/testing/releases";
-import { planRestore } from "@aether/core/backup/plan";
-import { registry } from "@aether/core/registry";
-import { specOf } from "@aether/core/workload-spec/testing/specs";
+import { services } from "@aether/core/internal/application/state";
+import { isInUse } from "@aether/core/internal/artifact/state";
+import { DeploymentRequested } from "@aether/core/internal/deployment/events";
+import { releaseOf as sampleRelease, rolloutOf } from "@aether/core/internal/release/testing/releases";
+import { planRestore } from "@aether/core/internal/backup/plan";
+import { registry } from "@aether/core/internal/registry";
+import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
 import { serviceText, Site } from "./testing/site.ts";
 
 const job = (name: string, release: number, more: string): string =>

@@ -1,8 +1,8 @@
 /** A blueprint that changes the number of instances together with the release. */
 import { expect, it } from "vitest";
-import { serviceBackup } from "@aether/core/application/restore";
-import { services } from "@aether/core/application/state";
-import { memberOf } from "@aether/core/testing/rules-bench";
+import { serviceBackup } from "@aether/core/internal/application/restore";
+import { services } from "@aether/core/internal/application/state";
+import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { serviceText, servingSite, type Site } from "./testing/site.ts";
 
 const sized = (instances: number, release: number, more = "deployment.gate = true", fault = "0"): string =>

@@ -1,10 +1,10 @@
 /** Both sides' traffic since the start of a deployment's stage. */
-import { services } from "@aether/core/application/state";
-import type { Deployment } from "@aether/core/deployment/state";
-import { liveEntrances } from "@aether/core/entrance/state";
-import type { World } from "@aether/core/kernel/world";
-import { serviceOf, workloadName } from "@aether/core/release/release";
-import { addTraffic, noTraffic, TrafficMeter, type Traffic, type TrafficReading } from "@aether/core/routing/traffic";
+import { services } from "@aether/core/internal/application/state";
+import type { Deployment } from "@aether/core/internal/deployment/state";
+import { liveEntrances } from "@aether/core/internal/entrance/state";
+import type { World } from "@aether/core/internal/kernel/world";
+import { serviceOf, workloadName } from "@aether/core/internal/release/release";
+import { addTraffic, noTraffic, TrafficMeter, type Traffic, type TrafficReading } from "@aether/core/internal/routing/traffic";
 import { readRelays } from "../routing/read-relays.ts";
 import { trafficReader } from "../routing/read-traffic.ts";
 import type { Question, Reply } from "../sessions/questions.ts";

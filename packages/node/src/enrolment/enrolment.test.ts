@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { value as reveal, make as redact } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { parseNodeFile } from "@aether/core/config/node-file";
+import { parseNodeFile } from "@aether/core/internal/config/node-file";
 import { makeLog } from "../process/log.ts";
 import { deriveCa } from "../identity/cluster-ca.ts";
 import { makeOwnKey } from "../identity/self-signed.ts";

@@ -1,7 +1,7 @@
 /** Requests over one TLS connection, whose key the two proofs are bound to. */
 import { Agent, request, type IncomingMessage } from "node:http";
 import { connect, type TLSSocket } from "node:tls";
-import { parseAddress } from "@aether/core/kernel/address";
+import { parseAddress } from "@aether/core/internal/kernel/address";
 
 const answerBytesMax = 16 * 1024;
 

@@ -3,7 +3,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { isSuccess } from "effect/Result";
 import { value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
-import { parseNodeFile, type NodeFile } from "@aether/core/config/node-file";
+import { parseNodeFile, type NodeFile } from "@aether/core/internal/config/node-file";
 import { isRefusal, readIdentity } from "../identity/certificate-identity.ts";
 import { certificateFingerprint, type JoinFile } from "./join-file.ts";
 

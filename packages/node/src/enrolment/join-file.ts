@@ -3,8 +3,8 @@ import { createHash, X509Certificate, type KeyObject } from "node:crypto";
 import { isSuccess } from "effect/Result";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
-import { faultsOf } from "@aether/core/kernel/define";
-import { between, ClusterId, ClusterName, hex, NodeName } from "@aether/core/kernel/fields";
+import { faultsOf } from "@aether/core/internal/kernel/define";
+import { between, ClusterId, ClusterName, hex, NodeName } from "@aether/core/internal/kernel/fields";
 
 export interface JoinFile {
   readonly cluster: { readonly id: string; readonly name: string };

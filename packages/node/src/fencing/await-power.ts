@@ -1,5 +1,5 @@
 /** Waits for a switch to carry out an order. */
-import type { Clock } from "@aether/raft/types";
+import type { Clock } from "@aether/raft/internal/types";
 import { isRefused } from "../management/session.ts";
 import type { PowerReading, PowerSwitch } from "./power-switch.ts";
 

@@ -1,7 +1,7 @@
-import { ClusterRecovered } from "@aether/core/cluster/events";
-import { showFence } from "@aether/core/fence/show";
-import { fencing } from "@aether/core/fencing/fencing";
-import { clusterId, memberOf, readyCluster } from "@aether/core/testing/rules-bench";
+import { ClusterRecovered } from "@aether/core/internal/cluster/events";
+import { showFence } from "@aether/core/internal/fence/show";
+import { fencing } from "@aether/core/internal/fencing/fencing";
+import { clusterId, memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { beforeEach, describe, expect, it } from "vitest";
 import { bmc, Rack } from "./testing/rack.ts";
 

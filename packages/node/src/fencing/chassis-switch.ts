@@ -1,8 +1,8 @@
 /** The power of a blade, by the manager of its chassis. */
-import { agents } from "@aether/core/agent/state";
-import type { Manager } from "@aether/core/chassis/events";
-import { chassisTable, nodesIn } from "@aether/core/chassis/state";
-import type { World } from "@aether/core/kernel/world";
+import { agents } from "@aether/core/internal/agent/state";
+import type { Manager } from "@aether/core/internal/chassis/events";
+import { chassisTable, nodesIn } from "@aether/core/internal/chassis/state";
+import type { World } from "@aether/core/internal/kernel/world";
 import { bladeIn, type Blade, type Enclosure } from "../chassis/driver.ts";
 import { hardwareObeyMs, type PowerSwitch } from "./power-switch.ts";
 

@@ -1,10 +1,10 @@
 /** The power of a node's machine in a cloud. */
-import type { CloudError, Compute, Instance, InstanceId, PowerAction } from "@aether/cloud/provider";
-import { fences } from "@aether/core/fence/state";
-import { windowMs } from "@aether/core/fleet/plan";
-import { instances, type InstanceRow } from "@aether/core/instance/state";
-import type { World } from "@aether/core/kernel/world";
-import { volumesOn } from "@aether/core/node/holdings";
+import type { CloudError, Compute, Instance, InstanceId, PowerAction } from "@aether/cloud/internal/provider";
+import { fences } from "@aether/core/internal/fence/state";
+import { windowMs } from "@aether/core/internal/fleet/plan";
+import { instances, type InstanceRow } from "@aether/core/internal/instance/state";
+import type { World } from "@aether/core/internal/kernel/world";
+import { volumesOn } from "@aether/core/internal/node/holdings";
 import type { Effect } from "effect/Effect";
 import { ask } from "../fleet/calls.ts";
 import type { PowerReading, PowerSwitch } from "./power-switch.ts";

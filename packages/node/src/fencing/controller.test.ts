@@ -1,4 +1,4 @@
-import { memberOf } from "@aether/core/testing/rules-bench";
+import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { beforeEach, describe, expect, it } from "vitest";
 import { bmc, Rack } from "./testing/rack.ts";
 

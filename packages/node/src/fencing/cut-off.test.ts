@@ -1,12 +1,12 @@
 /** Whether a singleton stops when its node is cut off, and which proof then frees it. */
-import { samples as entranceSamples } from "@aether/core/entrance/testing/samples";
-import { drillQuorum } from "@aether/core/fence/drill";
-import { showFence } from "@aether/core/fence/show";
-import { placements } from "@aether/core/placement/state";
-import { placementView } from "@aether/core/placement/view";
-import { defaultPool } from "@aether/core/pool/state";
-import { needsLease } from "@aether/core/workload-spec/lease";
-import type { Template } from "@aether/core/workload-spec/spec";
+import { samples as entranceSamples } from "@aether/core/internal/entrance/testing/samples";
+import { drillQuorum } from "@aether/core/internal/fence/drill";
+import { showFence } from "@aether/core/internal/fence/show";
+import { placements } from "@aether/core/internal/placement/state";
+import { placementView } from "@aether/core/internal/placement/view";
+import { defaultPool } from "@aether/core/internal/pool/state";
+import { needsLease } from "@aether/core/internal/workload-spec/lease";
+import type { Template } from "@aether/core/internal/workload-spec/spec";
 import { beforeEach, describe, expect, it } from "vitest";
 import { bmc, Rack } from "./testing/rack.ts";
 

@@ -1,4 +1,4 @@
-import { memberOf, readyCluster } from "@aether/core/testing/rules-bench";
+import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { expect, it } from "vitest";
 import { Rack } from "./testing/rack.ts";
 

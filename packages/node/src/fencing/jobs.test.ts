@@ -1,10 +1,10 @@
 /** A job that runs once for each due time, when its node is cut off or drained. */
-import { agentController } from "@aether/core/agent/controller";
-import { agents } from "@aether/core/agent/state";
-import { agentView } from "@aether/core/agent/view";
-import { placements } from "@aether/core/placement/state";
-import { placementView } from "@aether/core/placement/view";
-import { memberOf } from "@aether/core/testing/rules-bench";
+import { agentController } from "@aether/core/internal/agent/controller";
+import { agents } from "@aether/core/internal/agent/state";
+import { agentView } from "@aether/core/internal/agent/view";
+import { placements } from "@aether/core/internal/placement/state";
+import { placementView } from "@aether/core/internal/placement/view";
+import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { beforeEach, describe, expect, it } from "vitest";
 import { Rack } from "./testing/rack.ts";
 

@@ -1,10 +1,10 @@
 /** Carries out one level of a fence, and submits its evidence. */
-import { FailFenceLevel, OrderFencePowerOff, RecordFenceOff, RecordLeaseExpiry } from "@aether/core/fence/commands";
-import type { Step } from "@aether/core/fence/steps";
-import { readingsApartMs } from "@aether/core/fence/times";
-import type { Command } from "@aether/core/kernel/command";
-import { failpoints } from "@aether/core/kernel/failpoint";
-import type { Clock } from "@aether/raft/types";
+import { FailFenceLevel, OrderFencePowerOff, RecordFenceOff, RecordLeaseExpiry } from "@aether/core/internal/fence/commands";
+import type { Step } from "@aether/core/internal/fence/steps";
+import { readingsApartMs } from "@aether/core/internal/fence/times";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import type { Clock } from "@aether/raft/internal/types";
 import type { Gateway } from "../gateway/gateway.ts";
 import type { ControllerContext } from "../runner/controller.ts";
 import { awaitPower, pollMs, sleep, tryReading } from "./await-power.ts";

@@ -5,9 +5,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir, uptime } from "node:os";
 import { basename, join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { agentFoldersOf, memberRegistryOf } from "@aether/cloud/local/layout";
-import { hasDied } from "@aether/cloud/local/member-watch";
-import { readRecord, writeRecord } from "@aether/cloud/local/registry";
+import { agentFoldersOf, memberRegistryOf } from "@aether/cloud/internal/local/layout";
+import { hasDied } from "@aether/cloud/internal/local/member-watch";
+import { readRecord, writeRecord } from "@aether/cloud/internal/local/registry";
 import { DeadmanProcess } from "../agent/deadman/deadman-process.ts";
 import { keyDigest } from "../agent/keys.ts";
 import type { AgentIdentity } from "../agent/ports.ts";

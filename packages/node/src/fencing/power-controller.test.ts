@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { powers } from "@aether/core/power/state";
-import { memberOf, readyCluster } from "@aether/core/testing/rules-bench";
+import { powers } from "@aether/core/internal/power/state";
+import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { Market } from "../auctions/testing/market.ts";
 import { makeLog } from "../process/log.ts";
 import { Runner } from "../runner/runner.ts";

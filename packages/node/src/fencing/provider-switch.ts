@@ -1,16 +1,16 @@
 /** What a member's provider gives to fences: the level `provider`, and the places of secrets. */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { memberRegistryOf } from "@aether/cloud/local/layout";
-import type { Secrets } from "@aether/cloud/provider";
-import { agents, isJudged } from "@aether/core/agent/state";
-import { theCluster } from "@aether/core/cluster/state";
-import type { NodeFile } from "@aether/core/config/node-file";
-import { fences } from "@aether/core/fence/state";
-import { isProvided } from "@aether/core/fencing/state";
-import { isCloud } from "@aether/core/kernel/grammar";
-import type { World } from "@aether/core/kernel/world";
-import { members } from "@aether/core/node/state";
+import { memberRegistryOf } from "@aether/cloud/internal/local/layout";
+import type { Secrets } from "@aether/cloud/internal/provider";
+import { agents, isJudged } from "@aether/core/internal/agent/state";
+import { theCluster } from "@aether/core/internal/cluster/state";
+import type { NodeFile } from "@aether/core/internal/config/node-file";
+import { fences } from "@aether/core/internal/fence/state";
+import { isProvided } from "@aether/core/internal/fencing/state";
+import { isCloud } from "@aether/core/internal/kernel/grammar";
+import type { World } from "@aether/core/internal/kernel/world";
+import { members } from "@aether/core/internal/node/state";
 import { lookAtAddress } from "../client/look-at-address.ts";
 import type { OpenProvider } from "../fleet/connect.ts";
 import type { CaKeys } from "../secrets/seal.ts";

@@ -1,9 +1,9 @@
 /** Whether each level of a node would work now. It switches nothing. */
-import { leaseWaitOf } from "@aether/core/fence/steps";
-import type { LeaseLevel, PowerLevel } from "@aether/core/fencing/levels";
-import { levelsOf } from "@aether/core/fencing/state";
-import type { World } from "@aether/core/kernel/world";
-import type { PowerStatus } from "@aether/core/power/routes";
+import { leaseWaitOf } from "@aether/core/internal/fence/steps";
+import type { LeaseLevel, PowerLevel } from "@aether/core/internal/fencing/levels";
+import { levelsOf } from "@aether/core/internal/fencing/state";
+import type { World } from "@aether/core/internal/kernel/world";
+import type { PowerStatus } from "@aether/core/internal/power/routes";
 import type { FencePorts } from "./level-run.ts";
 import type { PowerReading, PowerSwitch } from "./power-switch.ts";
 

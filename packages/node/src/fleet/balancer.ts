@@ -1,13 +1,13 @@
 /** Keeps the members on duty, and no agents, behind the load balancer that `[cloud] load_balancer` names, and leaves its other targets alone. */
-import { clusterLabels } from "@aether/cloud/labels";
-import type { InstanceId, LoadBalancers, ProviderName } from "@aether/cloud/provider";
-import { RecordTargets, WantTargets } from "@aether/core/instance-condition/commands";
-import { conditionsOf, type Target, type Targets } from "@aether/core/instance-condition/state";
-import { instances } from "@aether/core/instance/state";
-import type { Command } from "@aether/core/kernel/command";
-import type { World } from "@aether/core/kernel/world";
-import { membersOnDuty } from "@aether/core/node/state";
-import type { Answer } from "@aether/store/types";
+import { clusterLabels } from "@aether/cloud/internal/labels";
+import type { InstanceId, LoadBalancers, ProviderName } from "@aether/cloud/internal/provider";
+import { RecordTargets, WantTargets } from "@aether/core/internal/instance-condition/commands";
+import { conditionsOf, type Target, type Targets } from "@aether/core/internal/instance-condition/state";
+import { instances } from "@aether/core/internal/instance/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { World } from "@aether/core/internal/kernel/world";
+import { membersOnDuty } from "@aether/core/internal/node/state";
+import type { Answer } from "@aether/store/internal/types";
 import { ask, later, nothing, said, conditionOf, type Outcome } from "./calls.ts";
 import type { PeriodicTask } from "./executor.ts";
 

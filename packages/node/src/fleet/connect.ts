@@ -1,14 +1,14 @@
 /** Connects to the cluster's cloud, with the settings in the log and the secrets that enrolment left on this member's disk. */
 import { readFile } from "node:fs/promises";
-import { specDigest } from "@aether/cloud/derivation";
-import { CloudFailure } from "@aether/cloud/failure";
-import { machineOf, sizesOf, zonesOf } from "@aether/cloud/machine";
-import type { CloudProvider } from "@aether/cloud/provider";
-import { paceOf, processSeams, providerOf } from "@aether/cloud/provider-of";
-import { cloudSettingsOf, type CloudSettings } from "@aether/core/config/cloud-settings";
-import { memberRolesIn } from "@aether/core/config/member-roles";
-import type { NodeFile } from "@aether/core/config/node-file";
-import { joinedMembers } from "@aether/core/node/state";
+import { specDigest } from "@aether/cloud/internal/derivation";
+import { CloudFailure } from "@aether/cloud/internal/failure";
+import { machineOf, sizesOf, zonesOf } from "@aether/cloud/internal/machine";
+import type { CloudProvider } from "@aether/cloud/internal/provider";
+import { paceOf, processSeams, providerOf } from "@aether/cloud/internal/provider-of";
+import { cloudSettingsOf, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { memberRolesIn } from "@aether/core/internal/config/member-roles";
+import type { NodeFile } from "@aether/core/internal/config/node-file";
+import { joinedMembers } from "@aether/core/internal/node/state";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import { lookAtAddress } from "../client/look-at-address.ts";
 import type { MemberConfiguration } from "../configuration/member-configuration.ts";

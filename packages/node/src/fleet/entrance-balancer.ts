@@ -1,12 +1,12 @@
 /** Keeps the machines of entrances behind the cloud's load balancers that they name, and leaves others' targets alone. */
-import { clusterLabels } from "@aether/cloud/labels";
-import type { InstanceId } from "@aether/cloud/provider";
-import { agents, standingOf } from "@aether/core/agent/state";
-import { balancers, RecordBalancer, WantBalancerTargets } from "@aether/core/entrance/balancer";
-import { entrances } from "@aether/core/entrance/state";
-import { instances } from "@aether/core/instance/state";
-import { isSameJson } from "@aether/core/kernel/canonical-json";
-import type { World } from "@aether/core/kernel/world";
+import { clusterLabels } from "@aether/cloud/internal/labels";
+import type { InstanceId } from "@aether/cloud/internal/provider";
+import { agents, standingOf } from "@aether/core/internal/agent/state";
+import { balancers, RecordBalancer, WantBalancerTargets } from "@aether/core/internal/entrance/balancer";
+import { entrances } from "@aether/core/internal/entrance/state";
+import { instances } from "@aether/core/internal/instance/state";
+import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
+import type { World } from "@aether/core/internal/kernel/world";
 import { lookEveryMs, type BalancerParts } from "./balancer.ts";
 import { ask, later, nothing } from "./calls.ts";
 import type { PeriodicTask } from "./executor.ts";

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { specDigest } from "@aether/cloud/derivation";
-import { clusters } from "@aether/core/cluster/state";
-import { instances } from "@aether/core/instance/state";
-import { MemoryWorld } from "@aether/core/kernel/memory-world";
+import { specDigest } from "@aether/cloud/internal/derivation";
+import { clusters } from "@aether/core/internal/cluster/state";
+import { instances } from "@aether/core/internal/instance/state";
+import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
 import { makeJoins } from "../enrolment/joins.ts";
 import { readUserData } from "../enrolment/user-data.ts";
 import { withJoinVersion } from "./join-version.ts";

@@ -1,8 +1,8 @@
 /** Which version of the join file a leader puts into a member's user data: docs/internals/enrolment.md, "Older names". */
-import { specDigest } from "@aether/cloud/derivation";
-import { theCluster } from "@aether/core/cluster/state";
-import { instances } from "@aether/core/instance/state";
-import type { World } from "@aether/core/kernel/world";
+import { specDigest } from "@aether/cloud/internal/derivation";
+import { theCluster } from "@aether/core/internal/cluster/state";
+import { instances } from "@aether/core/internal/instance/state";
+import type { World } from "@aether/core/internal/kernel/world";
 import type { Joins } from "../enrolment/joins.ts";
 
 /** Below this feature level the next leader may be one that can only write version 1. */

@@ -1,9 +1,9 @@
 import { make as redact } from "effect/Redacted";
-import { clusterLabels } from "@aether/cloud/labels";
-import { hetznerSpec, makeHetznerWorld } from "@aether/cloud/testing/hetzner/world";
-import { run } from "@aether/cloud/testing/fault-matrix";
-import type { Labels } from "@aether/cloud/provider";
-import { conditionsOf } from "@aether/core/instance-condition/state";
+import { clusterLabels } from "@aether/cloud/internal/labels";
+import { hetznerSpec, makeHetznerWorld } from "@aether/cloud/internal/testing/hetzner/world";
+import { run } from "@aether/cloud/internal/testing/fault-matrix";
+import type { Labels } from "@aether/cloud/internal/provider";
+import { conditionsOf } from "@aether/core/internal/instance-condition/state";
 import { describe, expect, it } from "vitest";
 import { makeJoins } from "../enrolment/joins.ts";
 import { lookEveryMs, makeBalancer } from "./balancer.ts";

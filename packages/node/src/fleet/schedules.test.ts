@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
-import { killFaults, networkFaults, type Fault } from "@aether/cloud/testing/faults";
-import type { FaultPlan } from "@aether/cloud/testing/http-fake";
+import { killFaults, networkFaults, type Fault } from "@aether/cloud/internal/testing/faults";
+import type { FaultPlan } from "@aether/cloud/internal/testing/http-fake";
 import { describe, expect, it } from "vitest";
 import type { SteppedLeader } from "./testing/stepped-leader.ts";
 import type { FleetWorld } from "./testing/fleet-world.ts";

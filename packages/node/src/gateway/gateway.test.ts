@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { reject, type Reason } from "@aether/core/kernel/command";
-import { ReadFailed } from "@aether/raft/errors";
-import type { Role } from "@aether/raft/types";
-import type { Answer, EventStore, Submission } from "@aether/store/types";
+import { reject, type Reason } from "@aether/core/internal/kernel/command";
+import { ReadFailed } from "@aether/raft/internal/errors";
+import type { Role } from "@aether/raft/internal/types";
+import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
 import { makeGateway, type LeaderLink } from "./gateway.ts";
 
 const done: Answer = { ok: true, index: 9, version: 2, changed: true, replayed: false };

@@ -2,10 +2,10 @@
  * The one way to the event store for everybody who is connected here: decides locally when this member leads, and
  * otherwise hands the submission to the leader, with the caller's identity asserted. Nobody is left without an answer.
  */
-import { reject, type Reason, type Rejection } from "@aether/core/kernel/command";
-import { systemClock } from "@aether/raft/driver/system-clock";
-import type { Clock, Index, NodeId } from "@aether/raft/types";
-import type { Answer, EventStore, Submission } from "@aether/store/types";
+import { reject, type Reason, type Rejection } from "@aether/core/internal/kernel/command";
+import { systemClock } from "@aether/raft/internal/driver/system-clock";
+import type { Clock, Index, NodeId } from "@aether/raft/internal/types";
+import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
 
 /** The way to the leader, over this member's own stream connection. */
 export interface LeaderLink {

@@ -1,7 +1,7 @@
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
-import type { Command } from "@aether/core/kernel/command";
-import { makeRegistry } from "@aether/core/kernel/registry";
-import type { Answer, EventStore, Submission } from "@aether/store/types";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { makeRegistry } from "@aether/core/internal/kernel/registry";
+import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";
 import { clientTls, type TlsMaterial } from "../identity/tls.ts";
 import { openHttpsServer } from "../server/https-server.ts";

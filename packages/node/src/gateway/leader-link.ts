@@ -2,10 +2,10 @@
  * A follower's own stream connection to the leader, over which it hands on what its clients ask. One connection at a
  * time; when it breaks, everything unanswered on it is `ambiguous` and whoever holds a request id asks again.
  */
-import { isDone, isRefused, isServerFrame, streamInFlightMax } from "@aether/core/api/stream-frames";
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import type { NodeId } from "@aether/raft/types";
-import type { Answer } from "@aether/store/types";
+import { isDone, isRefused, isServerFrame, streamInFlightMax } from "@aether/core/internal/api/stream-frames";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { NodeId } from "@aether/raft/internal/types";
+import type { Answer } from "@aether/store/internal/types";
 import { StreamConnection, type RequestFrame } from "../client/stream-connection.ts";
 import type { ClientTlsOptions } from "../identity/tls.ts";
 import type { LeaderLink } from "./gateway.ts";

@@ -1,9 +1,9 @@
 /** How a route reads and writes: the read barrier, and a command with its conditions. */
 import { randomUUID } from "node:crypto";
-import { reject, type Command, type Rejection } from "@aether/core/kernel/command";
-import type { Identity, RequestId } from "@aether/core/kernel/event";
-import type { Registry } from "@aether/core/kernel/registry";
-import type { Answer, EventStore } from "@aether/store/types";
+import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Identity, RequestId } from "@aether/core/internal/kernel/event";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import type { Answer, EventStore } from "@aether/store/internal/types";
 import type { Gateway } from "./gateway.ts";
 import { clientOf } from "./stream-session.ts";
 

@@ -1,10 +1,10 @@
 import { Packr } from "msgpackr";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { streamInFlightMax } from "@aether/core/api/stream-frames";
-import { reject, type Command } from "@aether/core/kernel/command";
-import type { Identity } from "@aether/core/kernel/event";
-import { makeRegistry } from "@aether/core/kernel/registry";
-import type { Answer, EventStore, Submission } from "@aether/store/types";
+import { streamInFlightMax } from "@aether/core/internal/api/stream-frames";
+import { reject, type Command } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import { makeRegistry } from "@aether/core/internal/kernel/registry";
+import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
 import type { Gateway } from "./gateway.ts";
 import { openStreamSession, type StreamSocket } from "./stream-session.ts";
 

@@ -2,12 +2,12 @@
  * One /v1/stream connection: many commands in flight, answers coalesced. This is the hot path of every busy client and
  * of followers that forward, so it is plain TypeScript: no Promise and no timer per command.
  */
-import { frameKinds, streamInFlightMax, type HelloFrame, type ServerFrame } from "@aether/core/api/stream-frames";
-import { reject, type Command, type Rejection } from "@aether/core/kernel/command";
-import { roles, type Identity, type RequestId, type Role } from "@aether/core/kernel/event";
-import type { Registry } from "@aether/core/kernel/registry";
-import { readTurns } from "@aether/store/turns";
-import type { Answer, EventStore, Submission } from "@aether/store/types";
+import { frameKinds, streamInFlightMax, type HelloFrame, type ServerFrame } from "@aether/core/internal/api/stream-frames";
+import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
+import { roles, type Identity, type RequestId, type Role } from "@aether/core/internal/kernel/event";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import { readTurns } from "@aether/store/internal/turns";
+import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
 import { Packr } from "msgpackr";
 import type { Gateway } from "./gateway.ts";
 

@@ -1,7 +1,7 @@
 /** Reads a range of the log, or what it says about one thing, in small batches and in the readers' share of the event loop. */
-import type { RecordedEntry } from "@aether/core/kernel/event";
-import { readTurns } from "@aether/store/turns";
-import type { EventStore } from "@aether/store/types";
+import type { RecordedEntry } from "@aether/core/internal/kernel/event";
+import { readTurns } from "@aether/store/internal/turns";
+import type { EventStore } from "@aether/store/internal/types";
 
 export interface EntryRange {
   readonly from: number;

@@ -1,8 +1,8 @@
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import type { RecordedEntry } from "@aether/core/kernel/event";
-import type { EventStore, WatchOptions } from "@aether/store/types";
+import type { RecordedEntry } from "@aether/core/internal/kernel/event";
+import type { EventStore, WatchOptions } from "@aether/store/internal/types";
 import { followEvents, parseFeedQuery, sendEvents, type FeedQuery } from "./events-feed.ts";
 
 const entry = (index: number, id = "a"): RecordedEntry => ({

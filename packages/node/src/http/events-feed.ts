@@ -3,9 +3,9 @@
  * empty lines are heartbeats, and a reader resumes at the index after the last line it has.
  */
 import type { ServerResponse } from "node:http";
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import type { RecordedEntry } from "@aether/core/kernel/event";
-import type { EventStore } from "@aether/store/types";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { RecordedEntry } from "@aether/core/internal/kernel/event";
+import type { EventStore } from "@aether/store/internal/types";
 import { entryBatches } from "./entry-batches.ts";
 import { PacedWriter } from "./paced-writer.ts";
 import { sendProblem } from "./problem.ts";

@@ -1,6 +1,6 @@
 /** Writes a long answer in chunks: no faster than its reader takes them, and only in the readers' share of the event loop. */
 import type { ServerResponse } from "node:http";
-import { readTurns } from "@aether/store/turns";
+import { readTurns } from "@aether/store/internal/turns";
 
 const chunkChars = 64 * 1024;
 

@@ -1,8 +1,8 @@
 /** Refusals on the wire: `{reason, message, hint, index?}` as application/problem+json with the reason's HTTP status. */
 import { STATUS_CODES, type ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
-import { problemContentType, problemOf } from "@aether/core/api/problem";
-import { reasons, type Rejection } from "@aether/core/kernel/command";
+import { problemContentType, problemOf } from "@aether/core/internal/api/problem";
+import { reasons, type Rejection } from "@aether/core/internal/kernel/command";
 
 /** Answers with the problem and ends the response. `index` is the applied index, where there is a world to have one. */
 export function sendProblem(res: ServerResponse, r: Rejection, index?: number, headers: Record<string, string> = {}): void {

@@ -3,9 +3,9 @@
  * the certificate (common name, host names) is for people and for foreign programs; Aether believes the URI alone.
  */
 import type { X509Certificate } from "node:crypto";
-import { roles, type Role } from "@aether/core/kernel/event";
-import { qualifiedPersonName } from "@aether/core/kernel/grammar";
-import { isPersonRole, loginIdOf } from "@aether/core/operator/person";
+import { roles, type Role } from "@aether/core/internal/kernel/event";
+import { qualifiedPersonName } from "@aether/core/internal/kernel/grammar";
+import { isPersonRole, loginIdOf } from "@aether/core/internal/operator/person";
 
 /** A believed identity. `fingerprint` is the certificate's SHA-256, 64 hex digits in lower case. */
 export interface PeerIdentity {

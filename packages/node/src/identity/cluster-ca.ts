@@ -8,8 +8,8 @@
 import { createECDH, createPrivateKey, createPublicKey, hkdfSync, randomBytes, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
 import { dirname, join } from "node:path";
-import { domainsFault } from "@aether/cloud/certificates/issuer";
-import type { Role } from "@aether/core/kernel/event";
+import { domainsFault } from "@aether/cloud/internal/certificates/issuer";
+import type { Role } from "@aether/core/internal/kernel/event";
 import type { JsonGeneralName } from "@peculiar/x509";
 import { casIn } from "./ca-bundle.ts";
 import { identityUri, isClusterId, isNameOf, issueUri } from "./certificate-identity.ts";

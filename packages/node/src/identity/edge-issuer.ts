@@ -1,5 +1,5 @@
 /** The cluster's CA as a signer of edge certificates, for the providers that sign none. */
-import type { CertificateIssuer } from "@aether/cloud/certificates/issuer";
+import type { CertificateIssuer } from "@aether/cloud/internal/certificates/issuer";
 import { make as redact } from "effect/Redacted";
 import type { ClusterCa } from "./cluster-ca.ts";
 

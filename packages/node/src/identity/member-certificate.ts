@@ -1,8 +1,8 @@
 /** A member's own certificate while the daemon runs: taken from its file when that changes, and renewed when it is due. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { writeDurably } from "@aether/cloud/local/durable-file";
-import type { RotationRow } from "@aether/core/rotation/state";
+import { writeDurably } from "@aether/cloud/internal/local/durable-file";
+import type { RotationRow } from "@aether/core/internal/rotation/state";
 import { isRefusal, readIdentity } from "./certificate-identity.ts";
 import type { ClusterCa } from "./cluster-ca.ts";
 import { MemberTrust, pathOf, type NextKey, type TrustConfiguration as Configuration } from "./member-trust.ts";

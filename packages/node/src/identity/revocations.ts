@@ -1,12 +1,12 @@
 /** Whom this member refuses although the CA signed their certificate, by the rows that it has applied. */
-import { agents, standingOf } from "@aether/core/agent/state";
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import type { Identity } from "@aether/core/kernel/event";
-import { loginRefusal } from "@aether/core/login/view";
-import { isPersonRole, loginIdOf } from "@aether/core/operator/person";
-import type { OperatorRow } from "@aether/core/operator/state";
-import { accessRefusal, allOperators } from "@aether/core/operator/view";
-import type { EventStore } from "@aether/store/types";
+import { agents, standingOf } from "@aether/core/internal/agent/state";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import { loginRefusal } from "@aether/core/internal/login/view";
+import { isPersonRole, loginIdOf } from "@aether/core/internal/operator/person";
+import type { OperatorRow } from "@aether/core/internal/operator/state";
+import { accessRefusal, allOperators } from "@aether/core/internal/operator/view";
+import type { EventStore } from "@aether/store/internal/types";
 import type { PeerIdentity } from "./certificate-identity.ts";
 
 /** So that whoever logs out gets the answer before their connection is closed. */

@@ -8,7 +8,7 @@
 import { constants, X509Certificate } from "node:crypto";
 import { Agent } from "node:https";
 import { checkServerIdentity, createSecureContext, type SecureContext, type TLSSocket } from "node:tls";
-import type { Role } from "@aether/core/kernel/event";
+import type { Role } from "@aether/core/internal/kernel/event";
 import type { ClientOptions } from "ws";
 import { isRefusal, readIdentity, type IdentityRefusal, type IsRevoked, type PeerIdentity } from "./certificate-identity.ts";
 

@@ -2,11 +2,11 @@
 import { hash, randomBytes } from "node:crypto";
 import { request } from "node:https";
 import { buffer } from "node:stream/consumers";
-import { agentAddressOf, sessionAlpn } from "@aether/core/agent-protocol/endpoint";
-import { parseToken } from "@aether/core/agent-protocol/token";
-import { fleetIn } from "@aether/core/fleet-file/testing/files";
-import { anInventory } from "@aether/core/hardware/testing/inventories";
-import type { MachineDetail } from "@aether/core/machine/shapes";
+import { agentAddressOf, sessionAlpn } from "@aether/core/internal/agent-protocol/endpoint";
+import { parseToken } from "@aether/core/internal/agent-protocol/token";
+import { fleetIn } from "@aether/core/internal/fleet-file/testing/files";
+import { anInventory } from "@aether/core/internal/hardware/testing/inventories";
+import type { MachineDetail } from "@aether/core/internal/machine/shapes";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { makeToken } from "../agent/keys.ts";
 import { deriveCa } from "../identity/cluster-ca.ts";

@@ -1,11 +1,11 @@
-import { pollMs } from "@aether/core/install-protocol/calls";
-import { reject } from "@aether/core/kernel/command";
-import { ReinstallMachine } from "@aether/core/machine/commands";
-import { slotsSetting } from "@aether/core/machine/limits";
-import { MachineBench, type Box } from "@aether/core/machine/testing/machine-bench";
-import { registry } from "@aether/core/registry";
-import { SetSetting } from "@aether/core/setting/commands";
-import { systemClock } from "@aether/raft/driver/system-clock";
+import { pollMs } from "@aether/core/internal/install-protocol/calls";
+import { reject } from "@aether/core/internal/kernel/command";
+import { ReinstallMachine } from "@aether/core/internal/machine/commands";
+import { slotsSetting } from "@aether/core/internal/machine/limits";
+import { MachineBench, type Box } from "@aether/core/internal/machine/testing/machine-bench";
+import { registry } from "@aether/core/internal/registry";
+import { SetSetting } from "@aether/core/internal/setting/commands";
+import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { OrderPolls } from "./polls.ts";
 

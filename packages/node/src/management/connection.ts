@@ -1,7 +1,7 @@
 /** HTTPS to one management processor: a BMC, a PDU or a chassis manager. Nothing is sent before its certificate is accepted. */
 import type { TLSSocket } from "node:tls";
 import undici from "undici";
-import { trustSystemAuthorities } from "@aether/cloud/http/system-authorities";
+import { trustSystemAuthorities } from "@aether/cloud/internal/http/system-authorities";
 import { quote } from "./quote.ts";
 
 export interface Endpoint {

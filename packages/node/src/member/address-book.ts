@@ -1,7 +1,7 @@
 /** Where members listen: what the world's rows say, and before there are any, what was known when the folder was formatted. */
-import type { World } from "@aether/core/kernel/world";
-import { joinedMembers, memberByNumber } from "@aether/core/node/state";
-import type { NodeId } from "@aether/raft/types";
+import type { World } from "@aether/core/internal/kernel/world";
+import { joinedMembers, memberByNumber } from "@aether/core/internal/node/state";
+import type { NodeId } from "@aether/raft/internal/types";
 import type { PeerAddress } from "./peer-addresses.ts";
 
 export interface AddressBook {

@@ -2,7 +2,7 @@
  * The time that a leader gives to entries: that of the voters' median clock. A clock that is wrong, or is set while the member runs, does not
  * carry the log away with it: times in the log never go back, so one wrong hour would stay in it for an hour.
  */
-import type { NodeId } from "@aether/raft/types";
+import type { NodeId } from "@aether/raft/internal/types";
 
 /** Clocks that are no further apart agree. */
 export const clockToleranceMs = 1_000;

@@ -1,7 +1,7 @@
 /** Makes a member's own peer status, for the daemon and the simulator. */
-import { featureLevel } from "@aether/core/cluster/feature-level";
-import type { CoreStatus } from "@aether/raft/types";
-import type { EventStore } from "@aether/store/types";
+import { featureLevel } from "@aether/core/internal/cluster/feature-level";
+import type { CoreStatus } from "@aether/raft/internal/types";
+import type { EventStore } from "@aether/store/internal/types";
 import type { PeerStatus } from "./peer-status.ts";
 import { clusterRow, nodeRows } from "./rows.ts";
 import { watermarksOfLeader, type Watermark, type Watermarks } from "./watermarks.ts";

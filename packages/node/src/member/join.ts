@@ -2,11 +2,11 @@
  * How a node without a data folder comes into a running cluster: it asks its seeds what the cluster's row for its name
  * says, and joins under a member number of which no disk has ever promised anything.
  */
-import { apiPaths } from "@aether/core/api/client-paths";
-import { JoinNode, RejoinNode } from "@aether/core/node/commands";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { JoinNode, RejoinNode } from "@aether/core/internal/node/commands";
 import { randomUUID } from "node:crypto";
-import { failpoints } from "@aether/core/kernel/failpoint";
-import type { NodeId } from "@aether/raft/types";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import type { NodeId } from "@aether/raft/internal/types";
 import { gatherStatuses, type PeerStatus } from "./peer-status.ts";
 import type { PeerHttp } from "./peer-http.ts";
 import type { PeerAddress } from "./peer-addresses.ts";

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { ClusterInitialised } from "@aether/core/cluster/events";
-import { settledDayMs } from "@aether/core/upgrade/versions";
-import { clusterId, RulesBench } from "@aether/core/testing/rules-bench";
-import type { EventStore } from "@aether/store/types";
+import { ClusterInitialised } from "@aether/core/internal/cluster/events";
+import { settledDayMs } from "@aether/core/internal/upgrade/versions";
+import { clusterId, RulesBench } from "@aether/core/internal/testing/rules-bench";
+import type { EventStore } from "@aether/store/internal/types";
 import { settledLevel, type LevelStatus } from "./levels.ts";
 
 const { world } = new RulesBench();

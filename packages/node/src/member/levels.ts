@@ -1,7 +1,7 @@
 /** Which feature level the members of a cluster read, by their peer status. */
-import { levelToRaise } from "@aether/core/cluster/feature-level";
-import { theCluster } from "@aether/core/cluster/state";
-import type { EventStore } from "@aether/store/types";
+import { levelToRaise } from "@aether/core/internal/cluster/feature-level";
+import { theCluster } from "@aether/core/internal/cluster/state";
+import type { EventStore } from "@aether/store/internal/types";
 import type { PeerStatus } from "./peer-status.ts";
 
 export type LevelStatus = Pick<PeerStatus, "member" | "level" | "uptimeMs" | "upgrading">;

@@ -4,15 +4,15 @@
  */
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import type { RaftTiming } from "@aether/core/config/raft-timing";
-import type { Registry } from "@aether/core/kernel/registry";
-import { startDriver, type Driver } from "@aether/raft/driver/driver";
-import { defaultDriverOptions } from "@aether/raft/driver/default-options";
-import { systemClock } from "@aether/raft/driver/system-clock";
-import type { LogStorage, NodeId, OpenVerdict, SnapshotStore, Transport } from "@aether/raft/types";
-import { openEventStore, StateLost } from "@aether/store/events/open";
-import type { EventStore, Submission } from "@aether/store/types";
-import type { Rejection } from "@aether/core/kernel/command";
+import type { RaftTiming } from "@aether/core/internal/config/raft-timing";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import { startDriver, type Driver } from "@aether/raft/internal/driver/driver";
+import { defaultDriverOptions } from "@aether/raft/internal/driver/default-options";
+import { systemClock } from "@aether/raft/internal/driver/system-clock";
+import type { LogStorage, NodeId, OpenVerdict, SnapshotStore, Transport } from "@aether/raft/internal/types";
+import { openEventStore, StateLost } from "@aether/store/internal/events/open";
+import type { EventStore, Submission } from "@aether/store/internal/types";
+import type { Rejection } from "@aether/core/internal/kernel/command";
 
 type Boot = Extract<OpenVerdict, { v: "clean" | "tornTail" }>["boot"];
 

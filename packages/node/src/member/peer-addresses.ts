@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import * as Schema from "effect/Schema";
-import { failpoints } from "@aether/core/kernel/failpoint";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import { readIfThere, writeDurably } from "./durable-file.ts";
 
 /** A member's place: the node's name, its member id, and where it listens ("host:port"). */

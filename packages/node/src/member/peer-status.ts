@@ -3,8 +3,8 @@
  * digests at the checkpoints. Served on GET /v1/peer/notes in every phase, also before this node takes part.
  */
 import * as Schema from "effect/Schema";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { ReleaseId } from "@aether/core/upgrade/release";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { ReleaseId } from "@aether/core/internal/upgrade/release";
 import { WatermarkRecord } from "./watermarks.ts";
 import type { PeerHttp } from "./peer-http.ts";
 

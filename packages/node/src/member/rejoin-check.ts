@@ -3,7 +3,7 @@
  * that it once held more. One voice fewer than a quorum is enough, and costs no availability, because with fewer there
  * is no quorum to take part in. The rule and its limits: docs/internals/members.md.
  */
-import type { EntryId, NodeId } from "@aether/raft/types";
+import type { EntryId, NodeId } from "@aether/raft/internal/types";
 import { missingBelow } from "./watermarks.ts";
 import type { PeerStatus } from "./peer-status.ts";
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { World } from "@aether/core/kernel/world";
-import type { NodeRow } from "@aether/core/node/state";
-import { registry } from "@aether/core/registry";
-import { scanningWorld } from "@aether/core/testing/full-scan";
+import type { World } from "@aether/core/internal/kernel/world";
+import type { NodeRow } from "@aether/core/internal/node/state";
+import { registry } from "@aether/core/internal/registry";
+import { scanningWorld } from "@aether/core/internal/testing/full-scan";
 import { makeAddressBook, routeVia } from "./address-book.ts";
 import { nodeRows, standingOf } from "./rows.ts";
 

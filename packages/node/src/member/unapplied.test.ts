@@ -1,8 +1,8 @@
-import { registry } from "@aether/core/registry";
-import { AgentLost, AgentRevoked } from "@aether/core/agent/events";
-import type { DomainEvent } from "@aether/core/kernel/event";
-import { Kind } from "@aether/raft/types";
-import { encodeEntry } from "@aether/store/events/entry-codec";
+import { registry } from "@aether/core/internal/registry";
+import { AgentLost, AgentRevoked } from "@aether/core/internal/agent/events";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import { Kind } from "@aether/raft/internal/types";
+import { encodeEntry } from "@aether/store/internal/events/entry-codec";
 import { expect, it } from "vitest";
 import { unappliedObstacle } from "./unapplied.ts";
 

@@ -1,7 +1,7 @@
 /** What a restarted member's log holds beyond its rows. They are flushed up to 2 s late, and only a leader can say what is committed. */
-import type { Registry } from "@aether/core/kernel/registry";
-import { Kind, type LogView } from "@aether/raft/types";
-import { decodeCurrent } from "@aether/store/events/entry-codec";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import { Kind, type LogView } from "@aether/raft/internal/types";
+import { decodeCurrent } from "@aether/store/internal/events/entry-codec";
 
 const nouns: ReadonlySet<string | undefined> = new Set(["operator", "login", "tenant", "secret", "restoration"]);
 const events: ReadonlySet<string> = new Set(["AgentRevoked", "AgentLeft", "AgentJoined", "ClusterRecovered"]);

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmdirSync, rmSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { CoreStatus, Progress } from "@aether/raft/types";
+import type { CoreStatus, Progress } from "@aether/raft/internal/types";
 import { watermarksOfLeader, missingBelow, openWatermarks } from "./watermarks.ts";
 
 const cluster = "00112233445566778899aabbccddeeff";

@@ -5,8 +5,8 @@
  * an older copy of it and may never vote again. The rule and its limits: docs/internals/members.md.
  */
 import * as Schema from "effect/Schema";
-import { failpoints } from "@aether/core/kernel/failpoint";
-import type { CoreStatus, EntryId, NodeId } from "@aether/raft/types";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import type { CoreStatus, EntryId, NodeId } from "@aether/raft/internal/types";
 import { readIfThere, writeDurably } from "./durable-file.ts";
 
 export interface Watermark {

@@ -1,15 +1,15 @@
 /** What GET /metrics says of this member: facts that it has at hand, read at the moment of the request. */
-import { settings } from "@aether/core/setting/state";
+import { settings } from "@aether/core/internal/setting/state";
 import { readdirSync } from "node:fs";
-import { backups } from "@aether/core/backup-job/state";
-import { showFence } from "@aether/core/fence/show";
-import { fences } from "@aether/core/fence/state";
-import { fenceStates } from "@aether/core/fence/transitions";
-import { allMembers } from "@aether/core/node/state";
-import { contacts } from "@aether/core/node/transitions";
-import { summariseAgents } from "@aether/core/roster/summary";
-import type { NodeFile } from "@aether/core/config/node-file";
-import type { EventStore } from "@aether/store/types";
+import { backups } from "@aether/core/internal/backup-job/state";
+import { showFence } from "@aether/core/internal/fence/show";
+import { fences } from "@aether/core/internal/fence/state";
+import { fenceStates } from "@aether/core/internal/fence/transitions";
+import { allMembers } from "@aether/core/internal/node/state";
+import { contacts } from "@aether/core/internal/node/transitions";
+import { summariseAgents } from "@aether/core/internal/roster/summary";
+import type { NodeFile } from "@aether/core/internal/config/node-file";
+import type { EventStore } from "@aether/store/internal/types";
 import { clusterRow } from "../member/rows.ts";
 import { version } from "../process/version.ts";
 import type { RunningMember } from "../member/member.ts";

@@ -1,8 +1,8 @@
 /** Endpoints on their way from a member's rows into an agent's directory and file. */
-import { EndpointListed, EndpointUnlisted } from "@aether/core/service/events";
-import { endpoint } from "@aether/core/service/nouns";
-import { serviceVariables } from "@aether/core/service/variables";
-import { makeManualClock } from "@aether/raft/driver/manual-clock";
+import { EndpointListed, EndpointUnlisted } from "@aether/core/internal/service/events";
+import { endpoint } from "@aether/core/internal/service/nouns";
+import { serviceVariables } from "@aether/core/internal/service/variables";
+import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
 import { expect, it } from "vitest";
 import { Directory } from "../agent/names/directory.ts";
 import { EndpointsFile } from "../agent/names/endpoints-file.ts";

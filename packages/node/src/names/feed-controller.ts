@@ -1,10 +1,10 @@
 /** The leader's controller of feeds. What a feed has made is marked in its target, so a new leader reads it there. */
-import { theCluster } from "@aether/core/cluster/state";
-import { RecordFeed } from "@aether/core/service/commands";
-import { bySlot, endpointOf } from "@aether/core/service/endpoint";
-import type { FeedTarget } from "@aether/core/service/feed-target";
-import { endpoints, feeds, type FeedRow } from "@aether/core/service/state";
-import type { Clock } from "@aether/raft/types";
+import { theCluster } from "@aether/core/internal/cluster/state";
+import { RecordFeed } from "@aether/core/internal/service/commands";
+import { bySlot, endpointOf } from "@aether/core/internal/service/endpoint";
+import type { FeedTarget } from "@aether/core/internal/service/feed-target";
+import { endpoints, feeds, type FeedRow } from "@aether/core/internal/service/state";
+import type { Clock } from "@aether/raft/internal/types";
 import type { ControllerContext, NodeController } from "../runner/controller.ts";
 import type { Sink, SinkOptions } from "./sink.ts";
 

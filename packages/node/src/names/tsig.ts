@@ -1,7 +1,7 @@
 /** Signed exchanges with a name server over TCP: RFC 8945. */
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { connect } from "node:net";
-import { parseAddress } from "@aether/core/kernel/address";
+import { parseAddress } from "@aether/core/internal/kernel/address";
 import {
   classes,
   flags,

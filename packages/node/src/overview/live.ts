@@ -1,10 +1,16 @@
 /** The overview of the present. All readers of a member share one, which is kept only while somebody looks. */
 import type { Writable } from "node:stream";
-import type { MemberSight } from "@aether/core/health/verdict";
-import { FleetView } from "@aether/core/overview/fleet-view";
-import { heartbeatMs, type BriefEntry, type Changes, type Overview, type OverviewParts } from "@aether/core/overview/shapes";
-import { readTurns } from "@aether/store/turns";
-import type { EventStore } from "@aether/store/types";
+import type { MemberSight } from "@aether/core/internal/health/verdict";
+import { FleetView } from "@aether/core/internal/overview/fleet-view";
+import {
+  heartbeatMs,
+  type BriefEntry,
+  type Changes,
+  type Overview,
+  type OverviewParts,
+} from "@aether/core/internal/overview/shapes";
+import { readTurns } from "@aether/store/internal/turns";
+import type { EventStore } from "@aether/store/internal/types";
 import { newestEntries, type LogSource } from "./search.ts";
 
 export interface LiveParts {

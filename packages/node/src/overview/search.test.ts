@@ -1,6 +1,6 @@
-import { AgentExpected } from "@aether/core/agent/events";
-import { registry } from "@aether/core/registry";
-import { memberOf } from "@aether/core/testing/rules-bench";
+import { AgentExpected } from "@aether/core/internal/agent/events";
+import { registry } from "@aether/core/internal/registry";
+import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { describe, expect, it } from "vitest";
 import { searchLog, type SearchQuery } from "./search.ts";
 import { MemoryLog } from "./testing/memory-log.ts";

@@ -1,10 +1,10 @@
 /** Reads the log backwards, a bounded part at a time. */
-import { isCovered } from "@aether/core/alert/state";
-import type { DomainEvent, RecordedEntry } from "@aether/core/kernel/event";
-import type { Registry } from "@aether/core/kernel/registry";
-import type { BriefEntry, Found } from "@aether/core/overview/shapes";
-import { readTurns } from "@aether/store/turns";
-import type { EventStore } from "@aether/store/types";
+import { isCovered } from "@aether/core/internal/alert/state";
+import type { DomainEvent, RecordedEntry } from "@aether/core/internal/kernel/event";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import type { BriefEntry, Found } from "@aether/core/internal/overview/shapes";
+import { readTurns } from "@aether/store/internal/turns";
+import type { EventStore } from "@aether/store/internal/types";
 import { firstAfter } from "../past/times.ts";
 
 export type LogSource = Pick<EventStore, "applied" | "entries" | "stats">;

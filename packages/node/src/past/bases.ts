@@ -4,10 +4,10 @@
  */
 import { mkdir, open, readdir, readFile, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { Moment } from "@aether/core/overview/shapes";
-import { Damaged, packValue, seal, unpackValue, unseal } from "@aether/store/events/value-codec";
-import { ownPace } from "@aether/store/pace";
-import type { FrozenRow, FrozenState } from "@aether/store/types";
+import type { Moment } from "@aether/core/internal/overview/shapes";
+import { Damaged, packValue, seal, unpackValue, unseal } from "@aether/store/internal/events/value-codec";
+import { ownPace } from "@aether/store/internal/pace";
+import type { FrozenRow, FrozenState } from "@aether/store/internal/types";
 import { growthLeft } from "../process/spare-disk.ts";
 
 export interface Base extends Moment {

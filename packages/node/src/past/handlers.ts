@@ -1,11 +1,11 @@
 /** `?at=INDEX`: the routes that only read the world are given the world of that entry. */
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import type { Route } from "@aether/core/kernel/route";
-import { byText, sortSteps } from "@aether/core/kernel/sort-steps";
-import { tenantOf } from "@aether/core/kernel/tenancy";
-import { joinedMembers } from "@aether/core/node/state";
-import { readTurns } from "@aether/store/turns";
-import type { EventStore } from "@aether/store/types";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Route } from "@aether/core/internal/kernel/route";
+import { byText, sortSteps } from "@aether/core/internal/kernel/sort-steps";
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import { joinedMembers } from "@aether/core/internal/node/state";
+import { readTurns } from "@aether/store/internal/turns";
+import type { EventStore } from "@aether/store/internal/types";
 import { wholeNumber } from "../http/events-feed.ts";
 import type { WorldParts } from "../server/declared-handlers.ts";
 import type { Handler, RawRequest } from "../server/handler.ts";

@@ -1,9 +1,9 @@
 import { globSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import type { World } from "@aether/core/kernel/world";
-import { registry } from "@aether/core/registry";
-import type { OneMember } from "@aether/store/events/testing/one-member";
-import { apply, arranged, desired, gone, ok, set, staged } from "@aether/store/events/testing/restoring";
+import type { World } from "@aether/core/internal/kernel/world";
+import { registry } from "@aether/core/internal/registry";
+import type { OneMember } from "@aether/store/internal/events/testing/one-member";
+import { apply, arranged, desired, gone, ok, set, staged } from "@aether/store/internal/events/testing/restoring";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Past } from "./past.ts";
 

@@ -1,14 +1,14 @@
 /** The world as it was: a base, and the log's entries after it (docs/internals/dashboard.md). */
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import type { DomainEvent, EventContext } from "@aether/core/kernel/event";
-import { MemoryWorld } from "@aether/core/kernel/memory-world";
-import type { Registry } from "@aether/core/kernel/registry";
-import type { World } from "@aether/core/kernel/world";
-import type { Moment, Moments } from "@aether/core/overview/shapes";
-import { nounOf } from "@aether/store/events/applied-state";
-import { nextStored } from "@aether/store/events/rows";
-import { readTurns } from "@aether/store/turns";
-import type { EventStore } from "@aether/store/types";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/event";
+import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import type { World } from "@aether/core/internal/kernel/world";
+import type { Moment, Moments } from "@aether/core/internal/overview/shapes";
+import { nounOf } from "@aether/store/internal/events/applied-state";
+import { nextStored } from "@aether/store/internal/events/rows";
+import { readTurns } from "@aether/store/internal/turns";
+import type { EventStore } from "@aether/store/internal/types";
 import type { Log } from "../process/log.ts";
 import { baseLimits, Bases } from "./bases.ts";
 import { firstAfter, timeOf } from "./times.ts";

@@ -1,5 +1,5 @@
 /** Between times and indexes. The time of entries never goes back, so bisection finds one. */
-import type { EventStore } from "@aether/store/types";
+import type { EventStore } from "@aether/store/internal/types";
 
 type Entries = Pick<EventStore, "entries">;
 

@@ -1,6 +1,6 @@
 /** The newest lines of this daemon's log, for whoever asks over the API: in clouds nobody has to log in to a machine to read them. */
 
-import { logLinesMax } from "@aether/core/api/log-limit";
+import { logLinesMax } from "@aether/core/internal/api/log-limit";
 
 export interface LogLine {
   /** Rises from line to line, also over restarts: microseconds since 1970, made unique. A reader resumes behind the last one it has. */

@@ -1,9 +1,9 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
-import { clusterId } from "@aether/core/testing/rules-bench";
-import { writeIdentity } from "@aether/store/log/folder";
-import { openLog } from "@aether/store/log/open";
+import { clusterId } from "@aether/core/internal/testing/rules-bench";
+import { writeIdentity } from "@aether/store/internal/log/folder";
+import { openLog } from "@aether/store/internal/log/open";
 import { openFolder } from "../daemon/folder.ts";
 import { openWatermarks } from "../member/watermarks.ts";
 import { finishRecovery, prepareRecovery } from "./recover-folder.ts";

@@ -1,9 +1,9 @@
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
-import { theCluster } from "@aether/core/cluster/state";
-import type { NodeRow } from "@aether/core/node/state";
-import { clusterId, memberOf } from "@aether/core/testing/rules-bench";
+import { theCluster } from "@aether/core/internal/cluster/state";
+import type { NodeRow } from "@aether/core/internal/node/state";
+import { clusterId, memberOf } from "@aether/core/internal/testing/rules-bench";
 import { openWatermarks } from "../member/watermarks.ts";
 import { readPeerAddresses } from "../member/peer-addresses.ts";
 import type { OldFolder } from "./testing/old-folder.ts";

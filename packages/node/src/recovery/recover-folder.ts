@@ -4,14 +4,14 @@
  */
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { Identity } from "@aether/core/kernel/event";
-import { registry } from "@aether/core/registry";
-import { FolderBusy } from "@aether/store/log/errors";
-import { exists, inspectFolder, lockPath, syncFolder, writeIdentity } from "@aether/store/log/folder";
-import type { FolderIdentity } from "@aether/store/log/keys";
-import { type FolderLock, lockFolder } from "@aether/store/log/level";
-import { copiedFolder } from "@aether/store/recover/copied-folder";
-import { type Recovered, recoverDisk, type Unusable } from "@aether/store/recover/recover";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import { registry } from "@aether/core/internal/registry";
+import { FolderBusy } from "@aether/store/internal/log/errors";
+import { exists, inspectFolder, lockPath, syncFolder, writeIdentity } from "@aether/store/internal/log/folder";
+import type { FolderIdentity } from "@aether/store/internal/log/keys";
+import { type FolderLock, lockFolder } from "@aether/store/internal/log/level";
+import { copiedFolder } from "@aether/store/internal/recover/copied-folder";
+import { type Recovered, recoverDisk, type Unusable } from "@aether/store/internal/recover/recover";
 import { writeDurably } from "../member/durable-file.ts";
 import { openWatermarks } from "../member/watermarks.ts";
 import { writePeerAddresses } from "../member/peer-addresses.ts";

@@ -1,9 +1,9 @@
 /** A new node takes the release that the cluster was upgraded to, before it joins. */
 import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { Release } from "@aether/core/upgrade/release";
-import { compareVersions, levelFault } from "@aether/core/upgrade/versions";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Release } from "@aether/core/internal/upgrade/release";
+import { compareVersions, levelFault } from "@aether/core/internal/upgrade/versions";
 import { openHttpClient } from "../client/http-client.ts";
 import type { Log } from "../process/log.ts";
 import type { ClientTlsOptions } from "../identity/tls.ts";

@@ -1,6 +1,6 @@
 /** May a member restart now? Judged by the member itself, from the peer status that it has just gathered. */
-import { votersNeeded } from "@aether/core/disruption/spare";
-import { reject, type Rejection } from "@aether/core/kernel/command";
+import { votersNeeded } from "@aether/core/internal/disruption/spare";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { PeerStatus } from "../member/peer-status.ts";
 
 type Status = Pick<PeerStatus, "member" | "voters" | "applied" | "leader">;

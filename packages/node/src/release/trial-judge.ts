@@ -1,6 +1,6 @@
 /** Judges a member on trial from outside, by routes that every release has. */
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { StateDigest } from "@aether/store/types";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { StateDigest } from "@aether/store/internal/types";
 import type { PeerHttp } from "../member/peer-http.ts";
 import { gatherStatuses, type PeerStatus } from "../member/peer-status.ts";
 import { whyNeeded } from "./spare.ts";

@@ -1,6 +1,6 @@
 /** A release on trial, as the child of the one before it. */
 import { spawn } from "node:child_process";
-import { startOf, type ProcessId } from "@aether/cloud/local/process-table";
+import { startOf, type ProcessId } from "@aether/cloud/internal/local/process-table";
 import { complaintIn } from "./archive.ts";
 import type { CommandLine } from "./program.ts";
 

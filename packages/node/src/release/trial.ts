@@ -1,9 +1,9 @@
 /** One trial, supervised by the release that ran before: afterwards the selection names the one that is to run. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ownProcess } from "@aether/cloud/local/process-table";
-import { setAside } from "@aether/store/events/open";
-import { orMissing } from "@aether/store/log/folder";
+import { ownProcess } from "@aether/cloud/internal/local/process-table";
+import { setAside } from "@aether/store/internal/events/open";
+import { orMissing } from "@aether/store/internal/log/folder";
 import type { Log } from "../process/log.ts";
 import type { ReleaseFolder, Selection, Trial } from "./folder.ts";
 import { commandLineOf } from "./program.ts";

@@ -1,6 +1,6 @@
 /** A bundle that arrives in parts: a slow line needs no long request, and a broken one goes on where it was. */
 import { appendFile, mkdir, stat, statfs } from "node:fs/promises";
-import { reject, type Rejection } from "@aether/core/kernel/command";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { bundleBytesMax } from "./archive.ts";
 import type { ReleaseFolder } from "./folder.ts";
 

@@ -2,12 +2,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
-import { members } from "@aether/core/node/state";
-import { isPersonRole } from "@aether/core/operator/person";
-import { operatorOf } from "@aether/core/operator/view";
-import { AbandonRotation, RecordRotationReceipt } from "@aether/core/rotation/commands";
-import { memberHolders } from "@aether/core/rotation/holders";
-import { rotationRoutes } from "@aether/core/rotation/routes";
+import { members } from "@aether/core/internal/node/state";
+import { isPersonRole } from "@aether/core/internal/operator/person";
+import { operatorOf } from "@aether/core/internal/operator/view";
+import { AbandonRotation, RecordRotationReceipt } from "@aether/core/internal/rotation/commands";
+import { memberHolders } from "@aether/core/internal/rotation/holders";
+import { rotationRoutes } from "@aether/core/internal/rotation/routes";
 import {
   hasReceipt,
   holderId,
@@ -16,9 +16,9 @@ import {
   rotationId,
   rotations,
   type RotationRow,
-} from "@aether/core/rotation/state";
-import { authoritiesHeader, duties, isRunning } from "@aether/core/rotation/transitions";
-import type { EventStore } from "@aether/store/types";
+} from "@aether/core/internal/rotation/state";
+import { authoritiesHeader, duties, isRunning } from "@aether/core/internal/rotation/transitions";
+import type { EventStore } from "@aether/store/internal/types";
 import type { Gateway } from "../gateway/gateway.ts";
 import { caPin, casIn, issuerIn } from "../identity/ca-bundle.ts";
 import { identityOf } from "../identity/guard.ts";

@@ -1,4 +1,4 @@
-import type { Clock } from "@aether/raft/types";
+import type { Clock } from "@aether/raft/internal/types";
 
 /** Node runs a timer with a longer delay at once. */
 const delayMsMax = 2 ** 31 - 1;

@@ -1,5 +1,5 @@
-import { reject, type Command } from "@aether/core/kernel/command";
-import type { Answer } from "@aether/store/types";
+import { reject, type Command } from "@aether/core/internal/kernel/command";
+import type { Answer } from "@aether/store/internal/types";
 
 /** Of one controller, so that it cannot use up the store's limit, which clients share. */
 export const inFlightMax = 128;

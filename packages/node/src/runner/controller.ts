@@ -1,9 +1,9 @@
 /** The form of a controller that has observations, memory or effects (docs/internals/controllers.md). */
-import type { Command } from "@aether/core/kernel/command";
-import type { Controller, Wakeup } from "@aether/core/kernel/controller";
-import type { World } from "@aether/core/kernel/world";
-import type { Role } from "@aether/raft/types";
-import type { Answer } from "@aether/store/types";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { Controller, Wakeup } from "@aether/core/internal/kernel/controller";
+import type { World } from "@aether/core/internal/kernel/world";
+import type { Role } from "@aether/raft/internal/types";
+import type { Answer } from "@aether/store/internal/types";
 
 export interface NodeController {
   readonly name: string;

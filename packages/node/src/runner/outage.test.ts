@@ -1,4 +1,4 @@
-import type { Role } from "@aether/raft/types";
+import type { Role } from "@aether/raft/internal/types";
 import { expect, it } from "vitest";
 import { watchSteadiness } from "./outage.ts";
 

@@ -1,5 +1,5 @@
-import type { Role } from "@aether/raft/types";
-import type { EventStore } from "@aether/store/types";
+import type { Role } from "@aether/raft/internal/types";
+import type { EventStore } from "@aether/store/internal/types";
 
 /** A leader excuses no more silence than this. */
 export const graceMsMax = 60_000;

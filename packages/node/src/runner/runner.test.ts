@@ -1,8 +1,8 @@
-import { reject, type Command } from "@aether/core/kernel/command";
-import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
-import { MemoryWorld } from "@aether/core/kernel/memory-world";
-import { makeManualClock } from "@aether/raft/driver/manual-clock";
-import type { Answer } from "@aether/store/types";
+import { reject, type Command } from "@aether/core/internal/kernel/command";
+import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
+import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
+import type { Answer } from "@aether/store/internal/types";
 import { describe, expect, it } from "vitest";
 import { makeLog } from "../process/log.ts";
 import { inFlightMax } from "./command-window.ts";

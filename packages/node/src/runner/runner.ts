@@ -1,5 +1,5 @@
 /** Runs a member's controllers: starts and stops them with its leadership, and wakes each for what it watches (docs/internals/controllers.md). */
-import type { EventStore } from "@aether/store/types";
+import type { EventStore } from "@aether/store/internal/types";
 import { Alarm } from "./alarm.ts";
 import type { NodeController } from "./controller.ts";
 import { Worker, type WorkerParts } from "./worker.ts";

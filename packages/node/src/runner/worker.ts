@@ -1,7 +1,7 @@
 /** One started controller: collects its wake-ups, runs one pass at a time, and repeats the wake-ups of passes that failed. */
-import type { Command } from "@aether/core/kernel/command";
-import type { Clock } from "@aether/raft/types";
-import type { EventStore } from "@aether/store/types";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { Clock } from "@aether/raft/internal/types";
+import type { EventStore } from "@aether/store/internal/types";
 import type { Log } from "../process/log.ts";
 import { Alarm } from "./alarm.ts";
 import { BackOff } from "./back-off.ts";

@@ -1,5 +1,5 @@
-import { FakeVault } from "@aether/cloud/testing/vault/fake";
-import { readerOf } from "@aether/cloud/testing/vault/reader";
+import { FakeVault } from "@aether/cloud/internal/testing/vault/fake";
+import { readerOf } from "@aether/cloud/internal/testing/vault/reader";
 import { expect, it, onTestFinished } from "vitest";
 import { LoginTurns } from "./login-turns.ts";
 

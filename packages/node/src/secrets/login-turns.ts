@@ -4,7 +4,7 @@
  */
 import { hash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { FellowLogins } from "@aether/cloud/secrets/vault";
+import type { FellowLogins } from "@aether/cloud/internal/secrets/vault";
 import type { PeerStatus } from "../member/peer-status.ts";
 
 type Peer = Pick<PeerStatus, "node" | "refusedLogins">;

@@ -1,9 +1,14 @@
 /** The secrets that a member uses itself, such as the passwords of power switches. No message here holds a value. */
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { parseSecretReference, replaceReferences, secretVariable, type SecretReference } from "@aether/core/config/references";
-import { purposes, type Purpose } from "@aether/core/secret/names";
-import { decodeText } from "@aether/core/text/decode-text";
+import {
+  parseSecretReference,
+  replaceReferences,
+  secretVariable,
+  type SecretReference,
+} from "@aether/core/internal/config/references";
+import { purposes, type Purpose } from "@aether/core/internal/secret/names";
+import { decodeText } from "@aether/core/internal/text/decode-text";
 
 export interface SecretPlaces {
   readonly member: string;

@@ -1,20 +1,20 @@
 /** The rules of secrets, with the real scheduler. */
 import { describe, expect, it } from "vitest";
-import { FencingSet } from "@aether/core/fencing/events";
-import { placements } from "@aether/core/placement/state";
-import { placementView } from "@aether/core/placement/view";
-import { secretGrants } from "@aether/core/secret-grants";
-import { vaultSample } from "@aether/core/secret-store/testing/samples";
-import { reactionRefusal } from "@aether/core/secret/announce";
-import { secretBackup } from "@aether/core/secret/backup";
-import { needsIn } from "@aether/core/secret/needs";
-import { pathFor } from "@aether/core/secret/routes";
-import { listSecrets } from "@aether/core/secret/show";
-import { secrets } from "@aether/core/secret/state";
-import { sealedSample } from "@aether/core/secret/testing/samples";
-import { atLevel } from "@aether/core/fleet/testing/modelled-cloud";
-import { memberOf, operator, readyCluster, RulesBench } from "@aether/core/testing/rules-bench";
-import { specOf } from "@aether/core/workload-spec/testing/specs";
+import { FencingSet } from "@aether/core/internal/fencing/events";
+import { placements } from "@aether/core/internal/placement/state";
+import { placementView } from "@aether/core/internal/placement/view";
+import { secretGrants } from "@aether/core/internal/secret-grants";
+import { vaultSample } from "@aether/core/internal/secret-store/testing/samples";
+import { reactionRefusal } from "@aether/core/internal/secret/announce";
+import { secretBackup } from "@aether/core/internal/secret/backup";
+import { needsIn } from "@aether/core/internal/secret/needs";
+import { pathFor } from "@aether/core/internal/secret/routes";
+import { listSecrets } from "@aether/core/internal/secret/show";
+import { secrets } from "@aether/core/internal/secret/state";
+import { sealedSample } from "@aether/core/internal/secret/testing/samples";
+import { atLevel } from "@aether/core/internal/fleet/testing/modelled-cloud";
+import { memberOf, operator, readyCluster, RulesBench } from "@aether/core/internal/testing/rules-bench";
+import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
 import { caKeys, SecretMarket } from "./testing/secret-market.ts";
 
 const tiny = { resources: { cpuMillis: 1, memoryBytes: 1024 * 1024, diskBytes: 0 } };

@@ -1,13 +1,13 @@
 /** The leader asks Vault and the cloud's store for the versions of the secrets that running workloads name (docs/internals/secrets.md). */
-import type { Command } from "@aether/core/kernel/command";
-import { changedIds, type Wakeup } from "@aether/core/kernel/controller";
-import type { World } from "@aether/core/kernel/world";
-import { secretStores, storeFor } from "@aether/core/secret-store/state";
-import { checkEveryMs, followedPathsOf, storeToCheck } from "@aether/core/secret-version/checked";
-import { ReconcileSecretVersion, RecordSecretVersion } from "@aether/core/secret-version/commands";
-import { secretVersions } from "@aether/core/secret-version/state";
-import { secrets } from "@aether/core/secret/state";
-import { workloads } from "@aether/core/workload/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import type { World } from "@aether/core/internal/kernel/world";
+import { secretStores, storeFor } from "@aether/core/internal/secret-store/state";
+import { checkEveryMs, followedPathsOf, storeToCheck } from "@aether/core/internal/secret-version/checked";
+import { ReconcileSecretVersion, RecordSecretVersion } from "@aether/core/internal/secret-version/commands";
+import { secretVersions } from "@aether/core/internal/secret-version/state";
+import { secrets } from "@aether/core/internal/secret/state";
+import { workloads } from "@aether/core/internal/workload/state";
 import type { ControllerContext, NodeController, Reconciler } from "../runner/controller.ts";
 import { SecretFault } from "./fault.ts";
 

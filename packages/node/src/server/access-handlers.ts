@@ -1,10 +1,10 @@
 /** Handlers of the streams to workloads. */
 import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
-import { AccessRequest, accessRoutes, LogsRequest } from "@aether/core/access/routes";
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import { faultsOf } from "@aether/core/kernel/define";
-import { pathPattern, type Route } from "@aether/core/kernel/route";
+import { AccessRequest, accessRoutes, LogsRequest } from "@aether/core/internal/access/routes";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { faultsOf } from "@aether/core/internal/kernel/define";
+import { pathPattern, type Route } from "@aether/core/internal/kernel/route";
 import { WebSocketServer, type WebSocket } from "ws";
 import { endWithFault, firstFrame, hopOptions, keepAlive } from "../agent/streams/hop.ts";
 import type { StreamService } from "../streams/service.ts";

@@ -1,12 +1,12 @@
 /** Serves the routes that are not raw: HttpApi decodes the request, a handler answers it, HttpApi encodes the answer. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer";
-import { httpApiOf, RequestFaults } from "@aether/core/api/api";
-import { foldRest } from "@aether/core/api/paths";
-import { problemOf, type ProblemBody } from "@aether/core/api/problem";
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import { faultsOf } from "@aether/core/kernel/define";
-import { bodyBytesMax, type RouteGroup, type RoutePolicy } from "@aether/core/kernel/route";
+import { httpApiOf, RequestFaults } from "@aether/core/internal/api/api";
+import { foldRest } from "@aether/core/internal/api/paths";
+import { problemOf, type ProblemBody } from "@aether/core/internal/api/problem";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { faultsOf } from "@aether/core/internal/kernel/define";
+import { bodyBytesMax, type RouteGroup, type RoutePolicy } from "@aether/core/internal/kernel/route";
 import * as Effect from "effect/Effect";
 import * as Exit from "effect/Exit";
 import * as HttpRouter from "effect/http/HttpRouter";

@@ -2,11 +2,11 @@
 import { buffer } from "node:stream/consumers";
 import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
-import { noArtifact } from "@aether/core/artifact/find";
-import { digestPattern, partBytes } from "@aether/core/artifact/names";
-import { artifactRoutes, partQuery } from "@aether/core/artifact/routes";
-import { artifacts, tagsFor } from "@aether/core/artifact/state";
-import { reject } from "@aether/core/kernel/command";
+import { noArtifact } from "@aether/core/internal/artifact/find";
+import { digestPattern, partBytes } from "@aether/core/internal/artifact/names";
+import { artifactRoutes, partQuery } from "@aether/core/internal/artifact/routes";
+import { artifacts, tagsFor } from "@aether/core/internal/artifact/state";
+import { reject } from "@aether/core/internal/kernel/command";
 import { sendArtifact } from "../artifacts/serve.ts";
 import type { ArtifactService } from "../artifacts/service.ts";
 import { advanceUpload, appendPart } from "../artifacts/upload.ts";

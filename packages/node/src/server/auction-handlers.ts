@@ -1,11 +1,11 @@
 /** Handlers of the scheduler's routes: auctions that were held, those that a rebalance would hold, and the count of workloads. */
-import { logRoutes } from "@aether/core/api/log-routes";
-import { auctionId } from "@aether/core/auction/events";
-import { reject } from "@aether/core/kernel/command";
-import { rebalanceRoutes } from "@aether/core/rebalance/routes";
-import { workloadRoutes } from "@aether/core/scheduler/routes";
-import { countStates } from "@aether/core/scheduler/show";
-import { readTurns } from "@aether/store/turns";
+import { logRoutes } from "@aether/core/internal/api/log-routes";
+import { auctionId } from "@aether/core/internal/auction/events";
+import { reject } from "@aether/core/internal/kernel/command";
+import { rebalanceRoutes } from "@aether/core/internal/rebalance/routes";
+import { workloadRoutes } from "@aether/core/internal/scheduler/routes";
+import { countStates } from "@aether/core/internal/scheduler/show";
+import { readTurns } from "@aether/store/internal/turns";
 import { planRebalance } from "../auctions/rebalance.ts";
 import { readPoint } from "../gateway/operations.ts";
 import { entryBatches } from "../http/entry-batches.ts";

@@ -4,8 +4,8 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import { reject } from "@aether/core/kernel/command";
-import { bundlePartBytesMax } from "@aether/core/upgrade/versions";
+import { reject } from "@aether/core/internal/kernel/command";
+import { bundlePartBytesMax } from "@aether/core/internal/upgrade/versions";
 import type { MemberReleases } from "../release/member-releases.ts";
 import { sendProblem } from "../http/problem.ts";
 

@@ -1,7 +1,7 @@
 import { Agent, request } from "node:https";
 import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { Role } from "@aether/core/kernel/event";
+import type { Role } from "@aether/core/internal/kernel/event";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";
 import { clientTls } from "../identity/tls.ts";
 import { Connections } from "./connections.ts";

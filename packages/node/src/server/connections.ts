@@ -5,7 +5,7 @@
 import { readdirSync, statSync } from "node:fs";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import type { Role } from "@aether/core/kernel/event";
+import type { Role } from "@aether/core/internal/kernel/event";
 import { readOpenFilesMax } from "../process/usage.ts";
 
 export interface ConnectionsOptions {

@@ -1,6 +1,6 @@
 /** Serves every route that declares `read`, `list` or `command`. */
-import { InvalidCommand, type Rejection } from "@aether/core/kernel/command";
-import type { Route, RouteContext } from "@aether/core/kernel/route";
+import { InvalidCommand, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Route, RouteContext } from "@aether/core/internal/kernel/route";
 import { readPoint, submitCommand, type OperationDeps } from "../gateway/operations.ts";
 import { handle, handleLong, isRefusal, type DecodedRequest, type Handler } from "./handler.ts";
 import { listTables } from "./lists.ts";

@@ -1,8 +1,8 @@
 /** A handler serves one route that needs more than the world. `D` is what it needs of the daemon. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
-import type { Rejection } from "@aether/core/kernel/command";
-import type { Fields, Route, RouteGroup, RouteRequest } from "@aether/core/kernel/route";
+import type { Rejection } from "@aether/core/internal/kernel/command";
+import type { Fields, Route, RouteGroup, RouteRequest } from "@aether/core/internal/kernel/route";
 import type { Asked } from "../gateway/operations.ts";
 import type { Call } from "./https-server.ts";
 import type { LongAnswer } from "./lists.ts";

@@ -1,6 +1,6 @@
 import { connect } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { Role } from "@aether/core/kernel/event";
+import type { Role } from "@aether/core/internal/kernel/event";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";
 import { clientTls, type ClientTlsOptions, type TlsMaterial } from "../identity/tls.ts";
 import { makePeerHttp } from "../member/peer-http.ts";

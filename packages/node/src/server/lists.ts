@@ -1,13 +1,13 @@
 /** The reads whose answers may be long. Each says how to get its items; long-answer.ts fetches them as the client reads. */
-import { auditLimitMax } from "@aether/core/api/log-routes";
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import type { Identity } from "@aether/core/kernel/event";
-import type { RouteList } from "@aether/core/kernel/route";
-import { tenantOf } from "@aether/core/kernel/tenancy";
-import { tableName, type Stored, type World } from "@aether/core/kernel/world";
-import { ownerOf, ownEvents } from "@aether/core/scheduler/visibility";
-import { readTurns } from "@aether/store/turns";
-import type { EventStore, IdRange, Listing } from "@aether/store/types";
+import { auditLimitMax } from "@aether/core/internal/api/log-routes";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import type { RouteList } from "@aether/core/internal/kernel/route";
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import { tableName, type Stored, type World } from "@aether/core/internal/kernel/world";
+import { ownerOf, ownEvents } from "@aether/core/internal/scheduler/visibility";
+import { readTurns } from "@aether/store/internal/turns";
+import type { EventStore, IdRange, Listing } from "@aether/store/internal/types";
 import { entryBatches } from "../http/entry-batches.ts";
 import { compacted, showEntry } from "../http/events-feed.ts";
 import { readPoint, type Consistency, type OperationDeps } from "../gateway/operations.ts";

@@ -1,6 +1,6 @@
 /** GET /v1/member/log: this daemon's newest log lines as NDJSON, and with `follow` those that come. */
 import type { ServerResponse } from "node:http";
-import { logLinesMax } from "@aether/core/api/log-limit";
+import { logLinesMax } from "@aether/core/internal/api/log-limit";
 import type { LogLine, LogTail } from "../process/log-tail.ts";
 import { wholeNumber } from "../http/events-feed.ts";
 import { sendProblem } from "../http/problem.ts";

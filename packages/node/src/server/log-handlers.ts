@@ -1,6 +1,6 @@
 /** Handlers of the routes that read the event log. */
-import { feedRoutes, logRoutes } from "@aether/core/api/log-routes";
-import { reject } from "@aether/core/kernel/command";
+import { feedRoutes, logRoutes } from "@aether/core/internal/api/log-routes";
+import { reject } from "@aether/core/internal/kernel/command";
 import type { OperationDeps } from "../gateway/operations.ts";
 import { feedsMax, followEvents, parseFeedQuery, sendEvents } from "../http/events-feed.ts";
 import { handleLong, handleRaw, type Handler } from "./handler.ts";

@@ -1,7 +1,7 @@
 /** Handlers of what an operator asks of one member for itself. */
-import { memberRoutes } from "@aether/core/api/member-routes";
-import { clusterRoutes, type BootstrapRequest } from "@aether/core/cluster-rules/routes";
-import { reject, type Rejection } from "@aether/core/kernel/command";
+import { memberRoutes } from "@aether/core/internal/api/member-routes";
+import { clusterRoutes, type BootstrapRequest } from "@aether/core/internal/cluster-rules/routes";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { OperationDeps } from "../gateway/operations.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import { beginOwnDisruption, restartMs } from "../release/own-disruption.ts";

@@ -1,7 +1,7 @@
-import { noSuchNode } from "@aether/core/fencing/decide";
-import { isSwitchable } from "@aether/core/fencing/state";
-import { powerRoutes } from "@aether/core/power/routes";
-import { systemClock } from "@aether/raft/driver/system-clock";
+import { noSuchNode } from "@aether/core/internal/fencing/decide";
+import { isSwitchable } from "@aether/core/internal/fencing/state";
+import { powerRoutes } from "@aether/core/internal/power/routes";
+import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import type { OpenSwitch } from "../fencing/power-switch.ts";
 import { readLevels } from "../fencing/read-levels.ts";
 import { readPoint, type OperationDeps } from "../gateway/operations.ts";

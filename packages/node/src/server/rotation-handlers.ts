@@ -1,12 +1,12 @@
 /** Handlers of the routes of a rotation that need keys. No answer and no message holds a secret. */
 import { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import { operatorOf } from "@aether/core/operator/view";
-import { StartRotation } from "@aether/core/rotation/commands";
-import { rotationRoutes, type MovedAnswer } from "@aether/core/rotation/routes";
-import { rotationId, runningRotation } from "@aether/core/rotation/state";
-import { overlapMsDefault, secretFault, secretHint } from "@aether/core/rotation/transitions";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { operatorOf } from "@aether/core/internal/operator/view";
+import { StartRotation } from "@aether/core/internal/rotation/commands";
+import { rotationRoutes, type MovedAnswer } from "@aether/core/internal/rotation/routes";
+import { rotationId, runningRotation } from "@aether/core/internal/rotation/state";
+import { overlapMsDefault, secretFault, secretHint } from "@aether/core/internal/rotation/transitions";
 import { readPoint, submitCommand, type Asked, type OperationDeps } from "../gateway/operations.ts";
 import { caPin } from "../identity/ca-bundle.ts";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { allRoutes, routeGroups } from "@aether/core/api/routes";
-import { roles } from "@aether/core/kernel/event";
-import { fillPath } from "@aether/core/kernel/route";
+import { allRoutes, routeGroups } from "@aether/core/internal/api/routes";
+import { roles } from "@aether/core/internal/kernel/event";
+import { fillPath } from "@aether/core/internal/kernel/route";
 import { judge } from "./route-policy.ts";
 
 const released = readFileSync(new URL("../../../../fixtures/api/roles-0.2.0.txt", import.meta.url), "utf8")

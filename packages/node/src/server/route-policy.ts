@@ -1,7 +1,7 @@
 /** Role × route, default deny. The table is the routes' own declarations. */
-import { allRoutes } from "@aether/core/api/routes";
-import type { Role } from "@aether/core/kernel/event";
-import { pathPattern, type RoutePolicy } from "@aether/core/kernel/route";
+import { allRoutes } from "@aether/core/internal/api/routes";
+import type { Role } from "@aether/core/internal/kernel/event";
+import { pathPattern, type RoutePolicy } from "@aether/core/internal/kernel/route";
 
 export interface Matched {
   readonly route: RoutePolicy;

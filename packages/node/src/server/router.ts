@@ -1,6 +1,6 @@
 /** Hands each request that the route policy has admitted to the handler of its route. */
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import type { RouteGroup, RoutePolicy } from "@aether/core/kernel/route";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { RouteGroup, RoutePolicy } from "@aether/core/internal/kernel/route";
 import { refuseUpgrade, sendProblem } from "../http/problem.ts";
 import { openApiServer } from "./api-server.ts";
 import { handlerFaults, isRefusal, type Handler, type RawRequest, type SocketRequest } from "./handler.ts";

@@ -1,6 +1,6 @@
 /** Handlers of the websockets: command streams and Raft traffic. */
-import { feedRoutes } from "@aether/core/api/log-routes";
-import { peerRoutes } from "@aether/core/api/peer-routes";
+import { feedRoutes } from "@aether/core/internal/api/log-routes";
+import { peerRoutes } from "@aether/core/internal/api/peer-routes";
 import type { StreamDeps } from "../gateway/stream-session.ts";
 import { identityOf } from "../identity/guard.ts";
 import type { PeerTransport } from "../transport/peer-transport.ts";

@@ -1,10 +1,10 @@
 /** Handlers of the routes in which a member reports on itself. */
 import type { ServerResponse } from "node:http";
-import { openApiDocument } from "@aether/core/api/document";
-import { diagnosticRoutes, healthRoutes, type MemberAnswer } from "@aether/core/api/member-routes";
-import { peerRoutes } from "@aether/core/api/peer-routes";
-import { reject } from "@aether/core/kernel/command";
-import type { EventStore } from "@aether/store/types";
+import { openApiDocument } from "@aether/core/internal/api/document";
+import { diagnosticRoutes, healthRoutes, type MemberAnswer } from "@aether/core/internal/api/member-routes";
+import { peerRoutes } from "@aether/core/internal/api/peer-routes";
+import { reject } from "@aether/core/internal/kernel/command";
+import type { EventStore } from "@aether/store/internal/types";
 import type { PeerStatus } from "../member/peer-status.ts";
 import { metricsContentType, renderMetrics, type Metric } from "../metrics/text-format.ts";
 import type { LogTail } from "../process/log-tail.ts";

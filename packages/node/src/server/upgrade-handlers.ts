@@ -1,9 +1,9 @@
 /** Handlers of the routes of upgrades. */
-import { RaiseFeatureLevel } from "@aether/core/cluster/commands";
-import { bundleRoutes, upgradeRoutes, type FinalizeAnswer } from "@aether/core/upgrade/routes";
-import { reject, type Rejection } from "@aether/core/kernel/command";
-import { unannounced } from "@aether/core/upgrade/decide";
-import type { Answer } from "@aether/store/types";
+import { RaiseFeatureLevel } from "@aether/core/internal/cluster/commands";
+import { bundleRoutes, upgradeRoutes, type FinalizeAnswer } from "@aether/core/internal/upgrade/routes";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { unannounced } from "@aether/core/internal/upgrade/decide";
+import type { Answer } from "@aether/store/internal/types";
 import { clusterRow } from "../member/rows.ts";
 import { settledLevel } from "../member/levels.ts";
 import type { PeerStatus } from "../member/peer-status.ts";

@@ -1,6 +1,6 @@
-import { verdictRoutes } from "@aether/core/health/routes";
-import { verdictOf, type MemberSight } from "@aether/core/health/verdict";
-import type { EventStore } from "@aether/store/types";
+import { verdictRoutes } from "@aether/core/internal/health/routes";
+import { verdictOf, type MemberSight } from "@aether/core/internal/health/verdict";
+import type { EventStore } from "@aether/store/internal/types";
 import { handle, type Handler } from "./handler.ts";
 
 export const verdictHandlers: readonly Handler<{ readonly store: EventStore; readonly sight: { now(): MemberSight } }>[] = [

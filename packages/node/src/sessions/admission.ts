@@ -1,11 +1,11 @@
 /** The first frame of a connection: who may join, who gets a session, and who only a new certificate. */
-import { agentLevelOldest } from "@aether/core/agent-protocol/endpoint";
-import { successionStatement, type Frame, type Link } from "@aether/core/agent-protocol/frames";
-import { timeScale } from "@aether/core/agent-protocol/times";
-import { JoinAgent } from "@aether/core/agent/commands";
-import type { AgentRow } from "@aether/core/agent/state";
-import { currentGeneration } from "@aether/core/generation/state";
-import { nodeName } from "@aether/core/kernel/grammar";
+import { agentLevelOldest } from "@aether/core/internal/agent-protocol/endpoint";
+import { successionStatement, type Frame, type Link } from "@aether/core/internal/agent-protocol/frames";
+import { timeScale } from "@aether/core/internal/agent-protocol/times";
+import { JoinAgent } from "@aether/core/internal/agent/commands";
+import type { AgentRow } from "@aether/core/internal/agent/state";
+import { currentGeneration } from "@aether/core/internal/generation/state";
+import { nodeName } from "@aether/core/internal/kernel/grammar";
 import { secretHash } from "../agent/keys.ts";
 import { deadlineMs, type AgentCertificate, type SessionPorts } from "./ports.ts";
 import { refuse, send, type Refusal } from "./session.ts";

@@ -1,8 +1,8 @@
 /** Things that all agents get alike, beside their views. They are rendered once for each level, and no session remembers them. */
-import { currentGeneration } from "@aether/core/generation/state";
-import type { Noun } from "@aether/core/kernel/noun";
-import type { World } from "@aether/core/kernel/world";
-import type { Clock } from "@aether/raft/types";
+import { currentGeneration } from "@aether/core/internal/generation/state";
+import type { Noun } from "@aether/core/internal/kernel/noun";
+import type { World } from "@aether/core/internal/kernel/world";
+import type { Clock } from "@aether/raft/internal/types";
 import type { Session } from "./session.ts";
 
 type Reader = Pick<Session, "level" | "link">;

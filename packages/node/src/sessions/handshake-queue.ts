@@ -1,5 +1,5 @@
 /** Lets connections begin their handshakes at a steady rate, so that a storm of agents leaves the event loop to Raft. */
-import type { Clock } from "@aether/raft/types";
+import type { Clock } from "@aether/raft/internal/types";
 
 export const handshakesPerSecond = 1_000;
 export const waitingMax = 2_000;

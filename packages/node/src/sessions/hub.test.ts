@@ -1,11 +1,11 @@
 /** The rules of docs/internals/agents.md, between the real agent and the real hub. Heartbeats and leases are in liveness.test.ts. */
-import { agentLevel } from "@aether/core/agent-protocol/endpoint";
-import type { MemberFrame, Succession } from "@aether/core/agent-protocol/frames";
-import { successionStatement } from "@aether/core/agent-protocol/frames";
-import { DrainAgent, RevokeAgent, ShutDownAgent, UndrainAgent } from "@aether/core/agent/commands";
-import { SettleGeneration } from "@aether/core/generation/commands";
-import { isSettled } from "@aether/core/generation/state";
-import { clusterId } from "@aether/core/testing/rules-bench";
+import { agentLevel } from "@aether/core/internal/agent-protocol/endpoint";
+import type { MemberFrame, Succession } from "@aether/core/internal/agent-protocol/frames";
+import { successionStatement } from "@aether/core/internal/agent-protocol/frames";
+import { DrainAgent, RevokeAgent, ShutDownAgent, UndrainAgent } from "@aether/core/internal/agent/commands";
+import { SettleGeneration } from "@aether/core/internal/generation/commands";
+import { isSettled } from "@aether/core/internal/generation/state";
+import { clusterId } from "@aether/core/internal/testing/rules-bench";
 import { beforeEach, describe, expect, it } from "vitest";
 import { jobs, PlaceJob } from "./testing/job-noun.ts";
 import { connect, joinBox, LabBox } from "./testing/lab-box.ts";

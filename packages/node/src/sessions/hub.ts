@@ -6,13 +6,13 @@ import {
   type Frame,
   type Horizon,
   type Link,
-} from "@aether/core/agent-protocol/frames";
-import { beatMs, giveWayMs, leaseMs, lostMs, relayMs } from "@aether/core/agent-protocol/times";
-import { firstLost } from "@aether/core/agent/horizon";
-import { agents } from "@aether/core/agent/state";
-import { theCluster } from "@aether/core/cluster/state";
-import { currentGeneration, generationId, generations } from "@aether/core/generation/state";
-import type { Epoch } from "@aether/core/kernel/view";
+} from "@aether/core/internal/agent-protocol/frames";
+import { beatMs, giveWayMs, leaseMs, lostMs, relayMs } from "@aether/core/internal/agent-protocol/times";
+import { firstLost } from "@aether/core/internal/agent/horizon";
+import { agents } from "@aether/core/internal/agent/state";
+import { theCluster } from "@aether/core/internal/cluster/state";
+import { currentGeneration, generationId, generations } from "@aether/core/internal/generation/state";
+import type { Epoch } from "@aether/core/internal/kernel/view";
 import { isOutdated, join, levelRefusal, noGeneration, renew, rowRefusal, timeScaleRefusal } from "./admission.ts";
 import { Broadcast } from "./broadcast.ts";
 import { certificateDays, deadlineMs, type AgentCertificate, type SessionPorts } from "./ports.ts";

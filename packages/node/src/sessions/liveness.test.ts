@@ -1,10 +1,10 @@
 /** Heartbeats, contact and leases, between the real agent, hub and leader. */
-import { leaseMs, leaseWaitMs, stopMs } from "@aether/core/agent-protocol/times";
-import { DrainAgent, RevokeAgent, ShutDownAgent } from "@aether/core/agent/commands";
-import { nodeCloned } from "@aether/core/agent/conditions";
-import { AgentRestored } from "@aether/core/agent/events";
-import { agents } from "@aether/core/agent/state";
-import { defaultProfile } from "@aether/core/agent-token/profile";
+import { leaseMs, leaseWaitMs, stopMs } from "@aether/core/internal/agent-protocol/times";
+import { DrainAgent, RevokeAgent, ShutDownAgent } from "@aether/core/internal/agent/commands";
+import { nodeCloned } from "@aether/core/internal/agent/conditions";
+import { AgentRestored } from "@aether/core/internal/agent/events";
+import { agents } from "@aether/core/internal/agent/state";
+import { defaultProfile } from "@aether/core/internal/agent-token/profile";
 import { beforeEach, describe, expect, it } from "vitest";
 import { PlaceJob } from "./testing/job-noun.ts";
 import { joinBox, LabBox } from "./testing/lab-box.ts";

@@ -1,9 +1,9 @@
 /** What a member needs in order to serve agents. The daemon, the simulator and the bench differ only in these. */
-import type { Link } from "@aether/core/agent-protocol/frames";
-import type { Rejection } from "@aether/core/kernel/command";
-import type { Registry } from "@aether/core/kernel/registry";
-import type { Clock } from "@aether/raft/types";
-import type { Answer, EventStore, Submission } from "@aether/store/types";
+import type { Link } from "@aether/core/internal/agent-protocol/frames";
+import type { Rejection } from "@aether/core/internal/kernel/command";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import type { Clock } from "@aether/raft/internal/types";
+import type { Answer, EventStore, Submission } from "@aether/store/internal/types";
 import type { Log } from "../process/log.ts";
 
 export interface AgentKey {

@@ -1,9 +1,9 @@
 /** Turns an agent's receipts into commands, with the agent as their actor, and no faster than the log can bear. */
-import { receiptsMax, type Frame } from "@aether/core/agent-protocol/frames";
-import { LeaveAgent } from "@aether/core/agent/commands";
-import { reject, type Command } from "@aether/core/kernel/command";
-import type { Epoch } from "@aether/core/kernel/view";
-import type { Answer } from "@aether/store/types";
+import { receiptsMax, type Frame } from "@aether/core/internal/agent-protocol/frames";
+import { LeaveAgent } from "@aether/core/internal/agent/commands";
+import { reject, type Command } from "@aether/core/internal/kernel/command";
+import type { Epoch } from "@aether/core/internal/kernel/view";
+import type { Answer } from "@aether/store/internal/types";
 import { CommandWindow } from "../runner/command-window.ts";
 import { deadlineMs, type SessionPorts } from "./ports.ts";
 import type { Session } from "./session.ts";

@@ -1,4 +1,4 @@
-import type { Clock } from "@aether/raft/types";
+import type { Clock } from "@aether/raft/internal/types";
 
 const gatherMs = 20;
 

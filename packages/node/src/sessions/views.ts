@@ -1,7 +1,7 @@
 /** Renders what nouns declare as their views, and sends each agent what changed for it. A change costs what its readers cost. */
-import type { Noun } from "@aether/core/kernel/noun";
-import type { Epoch, NounView } from "@aether/core/kernel/view";
-import type { Stored, World } from "@aether/core/kernel/world";
+import type { Noun } from "@aether/core/internal/kernel/noun";
+import type { Epoch, NounView } from "@aether/core/internal/kernel/view";
+import type { Stored, World } from "@aether/core/internal/kernel/world";
 import type { Session } from "./session.ts";
 
 type Viewed = Noun & { readonly view: NounView };

@@ -1,10 +1,10 @@
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { accesses } from "@aether/core/access/state";
-import { opened } from "@aether/core/access/testing/samples";
-import { reject } from "@aether/core/kernel/command";
-import { readyCluster, RulesBench } from "@aether/core/testing/rules-bench";
+import { accesses } from "@aether/core/internal/access/state";
+import { opened } from "@aether/core/internal/access/testing/samples";
+import { reject } from "@aether/core/internal/kernel/command";
+import { readyCluster, RulesBench } from "@aether/core/internal/testing/rules-bench";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { AccessLog, type AccessLogParts } from "./access-log.ts";
 

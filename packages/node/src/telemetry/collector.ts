@@ -1,5 +1,5 @@
 /** Gathers the samples of all agents at one member: those of its own sessions, and those that the other members have. */
-import type { Telemetry } from "@aether/core/agent/telemetry";
+import type { Telemetry } from "@aether/core/internal/agent/telemetry";
 import {
   measureNames,
   measuresOf,
@@ -7,8 +7,8 @@ import {
   type NodeSample,
   type SampleFeed,
   type SampleRound,
-} from "@aether/core/telemetry/measures";
-import { readTurns } from "@aether/store/turns";
+} from "@aether/core/internal/telemetry/measures";
+import { readTurns } from "@aether/store/internal/turns";
 import type { Reply } from "../sessions/questions.ts";
 
 /** Name, age, and the measures in the order of the answer's `measures`. */

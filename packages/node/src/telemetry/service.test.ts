@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { samples as agentEvents } from "@aether/core/agent/testing/samples";
-import type { Telemetry } from "@aether/core/agent/telemetry";
-import { makePlainWorld } from "@aether/core/kernel/plain-world";
-import { registry } from "@aether/core/registry";
+import { samples as agentEvents } from "@aether/core/internal/agent/testing/samples";
+import type { Telemetry } from "@aether/core/internal/agent/telemetry";
+import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { registry } from "@aether/core/internal/registry";
 import { afterEach, describe, expect, it } from "vitest";
 import type { PeerReply } from "../member/peer-http.ts";
 import type { Reply } from "../sessions/questions.ts";

@@ -9,8 +9,8 @@ import { createWriteStream, mkdirSync, mkdtempSync, readFileSync, rmSync, writeF
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { isMemberPort } from "@aether/cloud/local/ports";
-import type { Role } from "@aether/core/kernel/event";
+import { isMemberPort } from "@aether/cloud/internal/local/ports";
+import type { Role } from "@aether/core/internal/kernel/event";
 import { daemonNodeOptions } from "../process/node-options.ts";
 import { deriveCa, deriveCaKey, type ClusterCa } from "../identity/cluster-ca.ts";
 import { clientTls, type TlsMaterial } from "../identity/tls.ts";

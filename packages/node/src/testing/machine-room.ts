@@ -11,7 +11,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { once } from "node:events";
-import type { Boot, Machines } from "@aether/cloud/testing/machines";
+import type { Boot, Machines } from "@aether/cloud/internal/testing/machines";
 import { randomLoopback } from "./loopback.ts";
 import { RoomMachine, type MachineParts } from "./room-machine.ts";
 

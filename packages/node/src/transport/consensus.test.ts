@@ -1,11 +1,11 @@
-import { emptyMembership } from "@aether/raft/core/confchange";
-import { defaultDriverOptions, defaultLimits } from "@aether/raft/driver/default-options";
-import { startDriver, type Driver } from "@aether/raft/driver/driver";
-import { systemClock } from "@aether/raft/driver/system-clock";
-import { addition, Counter, emptyCounter, type CounterContent } from "@aether/raft/driver/testing/counter";
-import { makeMemorySnapshots, type MemorySnapshots } from "@aether/raft/driver/testing/memory-snapshots";
-import { firstMembersLog, makeMemoryLog, type MemoryLog } from "@aether/raft/memory-log";
-import type { NodeId } from "@aether/raft/types";
+import { emptyMembership } from "@aether/raft/internal/core/confchange";
+import { defaultDriverOptions, defaultLimits } from "@aether/raft/internal/driver/default-options";
+import { startDriver, type Driver } from "@aether/raft/internal/driver/driver";
+import { systemClock } from "@aether/raft/internal/driver/system-clock";
+import { addition, Counter, emptyCounter, type CounterContent } from "@aether/raft/internal/driver/testing/counter";
+import { makeMemorySnapshots, type MemorySnapshots } from "@aether/raft/internal/driver/testing/memory-snapshots";
+import { firstMembersLog, makeMemoryLog, type MemoryLog } from "@aether/raft/internal/memory-log";
+import type { NodeId } from "@aether/raft/internal/types";
 import { afterEach, describe, expect, it } from "vitest";
 import { makeLab, until, type LabMember } from "./testing/transport-lab.ts";
 

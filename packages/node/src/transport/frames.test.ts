@@ -1,4 +1,4 @@
-import { Kind, type Entry, type Envelope, type Msg } from "@aether/raft/types";
+import { Kind, type Entry, type Envelope, type Msg } from "@aether/raft/internal/types";
 import * as fc from "fast-check";
 import { crc32 } from "node:zlib";
 import { describe, expect, it } from "vitest";

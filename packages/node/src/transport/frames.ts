@@ -7,7 +7,7 @@
  */
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
-import type { Envelope, NodeId } from "@aether/raft/types";
+import type { Envelope, NodeId } from "@aether/raft/internal/types";
 import { ByteReader, ByteWriter } from "./byte-cursor.ts";
 import { messageBytes, readMessage, writeMessage } from "./message-codec.ts";
 

@@ -2,9 +2,9 @@
  * The first message on every connection between members, both ways: who I am, whom I mean, and which incarnation of mine this
  * is. A member that hears something it does not like closes with a code that says what.
  */
-import { timeScale } from "@aether/core/agent-protocol/times";
-import { parseAddress } from "@aether/core/kernel/address";
-import type { NodeId } from "@aether/raft/types";
+import { timeScale } from "@aether/core/internal/agent-protocol/times";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import type { NodeId } from "@aether/raft/internal/types";
 
 /** Three connections per peer and direction, so that a large append never stands before a heartbeat, nor a snapshot before either. */
 export const channels = ["append", "control", "snapshot"] as const;

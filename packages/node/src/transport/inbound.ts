@@ -1,5 +1,5 @@
 /** The connections that peers have dialled to us: greeted, judged, listened to. At most one per member and channel. */
-import type { NodeId } from "@aether/raft/types";
+import type { NodeId } from "@aether/raft/internal/types";
 import type { Duplex } from "node:stream";
 import type { WebSocket } from "ws";
 import type { PeerIdentity } from "../identity/certificate-identity.ts";

@@ -2,8 +2,8 @@
  * One outgoing connection to one peer for one channel: dials, greets, keeps alive, and dials again for as long as it is
  * wanted. It queues nothing itself; what is sent while it is not open is the caller's to keep or drop.
  */
-import { apiPaths } from "@aether/core/api/client-paths";
-import type { Peer } from "@aether/raft/types";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { Peer } from "@aether/raft/internal/types";
 import type { TLSSocket } from "node:tls";
 import { WebSocket } from "ws";
 import { isRefusal, type IsRevoked } from "../identity/certificate-identity.ts";

@@ -2,7 +2,7 @@
  * The bytes of one consensus message: a type byte, the term, then the fields of its type. Appends carry all their
  * entries' heads first and then all data in one piece, so that a receiver copies it once, whatever their number.
  */
-import type { EntryId, Entry, Envelope, Kind, Membership, Msg, NodeId, SnapMeta } from "@aether/raft/types";
+import type { EntryId, Entry, Envelope, Kind, Membership, Msg, NodeId, SnapMeta } from "@aether/raft/internal/types";
 import type { ByteReader, ByteWriter } from "./byte-cursor.ts";
 
 const codes = {

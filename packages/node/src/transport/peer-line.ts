@@ -4,7 +4,7 @@
  * While a link is open its queue is the socket's own; ours holds messages only while the connection is being made. A
  * network may lose anything, so a queue is dropped when its connection attempt fails: consensus sends anew.
  */
-import type { Envelope, NodeId, Peer } from "@aether/raft/types";
+import type { Envelope, NodeId, Peer } from "@aether/raft/internal/types";
 import { encodeFrames, type Route } from "./frames.ts";
 import type { Channel } from "./handshake.ts";
 import { Link, type LinkContext } from "./link.ts";

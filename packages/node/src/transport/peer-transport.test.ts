@@ -1,5 +1,5 @@
-import { Kind, type Envelope, type NodeId, type SnapMeta } from "@aether/raft/types";
-import type { MemorySnapshots } from "@aether/raft/driver/testing/memory-snapshots";
+import { Kind, type Envelope, type NodeId, type SnapMeta } from "@aether/raft/internal/types";
+import type { MemorySnapshots } from "@aether/raft/internal/driver/testing/memory-snapshots";
 import { once } from "node:events";
 import { afterEach, describe, expect, it } from "vitest";
 import { WebSocket } from "ws";

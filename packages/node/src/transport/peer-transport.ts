@@ -7,7 +7,7 @@
  * the member they say they are from; and nothing waits without a bound.
  */
 import { performance } from "node:perf_hooks";
-import type { Envelope, NodeId, Peer, SnapMeta, SnapshotStore, Term, Transport } from "@aether/raft/types";
+import type { Envelope, NodeId, Peer, SnapMeta, SnapshotStore, Term, Transport } from "@aether/raft/internal/types";
 import { WebSocketServer, type WebSocket } from "ws";
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";

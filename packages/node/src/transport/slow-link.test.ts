@@ -1,4 +1,4 @@
-import { Kind, type Envelope } from "@aether/raft/types";
+import { Kind, type Envelope } from "@aether/raft/internal/types";
 import { afterEach, describe, expect, it } from "vitest";
 import { isOpen, makeLab, until } from "./testing/transport-lab.ts";
 

@@ -2,7 +2,7 @@
  * Takes one snapshot at a time from one peer. What has arrived outlives the connection, in the store's one partial:
  * whoever offers the very same snapshot next goes on from there. Everything that touches it happens in one lane, in order.
  */
-import type { NodeId, SnapMeta, SnapshotStore, SnapshotWriter, Term } from "@aether/raft/types";
+import type { NodeId, SnapMeta, SnapshotStore, SnapshotWriter, Term } from "@aether/raft/internal/types";
 import type { InboundSocket } from "./inbound.ts";
 import { decodeChunk, encodeWord, parseWord, type Chunk, type SnapshotWord } from "./snapshot-words.ts";
 

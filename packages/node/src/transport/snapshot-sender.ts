@@ -3,7 +3,7 @@
  * receiver says that the whole is durable. A broken connection is waited out and the stream goes on where the receiver
  * stands.
  */
-import type { SnapMeta, SnapshotStore, Term } from "@aether/raft/types";
+import type { SnapMeta, SnapshotStore, Term } from "@aether/raft/internal/types";
 import type { Link } from "./link.ts";
 import type { TransportLimits } from "./limits.ts";
 import { encodeChunk, encodeWord, type SnapshotWord } from "./snapshot-words.ts";

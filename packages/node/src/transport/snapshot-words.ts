@@ -6,7 +6,7 @@
  *   made it) · 20 crc32 of bytes 0–19 u32 · 24 data
  */
 import { crc32 } from "node:zlib";
-import type { Membership, SnapMeta, Term } from "@aether/raft/types";
+import type { Membership, SnapMeta, Term } from "@aether/raft/internal/types";
 import { ByteReader, ByteWriter } from "./byte-cursor.ts";
 
 /** `stream` numbers the sender's attempts, so that a late answer to an earlier one is known as such. */

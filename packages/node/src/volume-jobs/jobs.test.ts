@@ -1,16 +1,16 @@
 /** The leader's side of jobs on volumes: the real rules and controllers, with nodes that report what the test says. */
-import { GenerationBegun, GenerationSettled } from "@aether/core/generation/events";
-import { currentGeneration, generationId } from "@aether/core/generation/state";
-import { operator } from "@aether/core/testing/rules-bench";
-import { jobsOf } from "@aether/core/volume-backup/review";
-import { showCatalog, showJob } from "@aether/core/volume-backup/show";
-import { catalogs } from "@aether/core/volume-backup/state";
-import { volumeJobGrant } from "@aether/core/volume-job/grant";
-import { volumeJobs } from "@aether/core/volume-job/state";
-import { volumeJobView } from "@aether/core/volume-job/view";
-import { volumes } from "@aether/core/volume/state";
-import { defaultBackupPolicy, type BackupPolicy } from "@aether/core/workload-spec/backup";
-import { GiB, specOf } from "@aether/core/workload-spec/testing/specs";
+import { GenerationBegun, GenerationSettled } from "@aether/core/internal/generation/events";
+import { currentGeneration, generationId } from "@aether/core/internal/generation/state";
+import { operator } from "@aether/core/internal/testing/rules-bench";
+import { jobsOf } from "@aether/core/internal/volume-backup/review";
+import { showCatalog, showJob } from "@aether/core/internal/volume-backup/show";
+import { catalogs } from "@aether/core/internal/volume-backup/state";
+import { volumeJobGrant } from "@aether/core/internal/volume-job/grant";
+import { volumeJobs } from "@aether/core/internal/volume-job/state";
+import { volumeJobView } from "@aether/core/internal/volume-job/view";
+import { volumes } from "@aether/core/internal/volume/state";
+import { defaultBackupPolicy, type BackupPolicy } from "@aether/core/internal/workload-spec/backup";
+import { GiB, specOf } from "@aether/core/internal/workload-spec/testing/specs";
 import { describe, expect, it } from "vitest";
 import { Market } from "../auctions/testing/market.ts";
 

@@ -1,10 +1,10 @@
 /** A machine with a disk, a clock and jobs, and now and then a process with the product's agent. */
-import { agentAddressOf, agentLevel } from "@aether/core/agent-protocol/endpoint";
-import type { AgentFrame, Link, MemberFrame } from "@aether/core/agent-protocol/frames";
-import { Agent } from "@aether/node/agent/agent";
-import { isFinal } from "@aether/node/agent/join";
-import { secretHash } from "@aether/node/agent/keys";
-import type { AgentIdentity, AgentPorts, DialEvents, Ending, Orders, View, Work } from "@aether/node/agent/ports";
+import { agentAddressOf, agentLevel } from "@aether/core/internal/agent-protocol/endpoint";
+import type { AgentFrame, Link, MemberFrame } from "@aether/core/internal/agent-protocol/frames";
+import { Agent } from "@aether/node/internal/agent/agent";
+import { isFinal } from "@aether/node/internal/agent/join";
+import { secretHash } from "@aether/node/internal/agent/keys";
+import type { AgentIdentity, AgentPorts, DialEvents, Ending, Orders, View, Work } from "@aether/node/internal/agent/ports";
 import { addressOf } from "../world/names.ts";
 import type { Stream } from "../world/stream.ts";
 import { Process } from "../world/world.ts";

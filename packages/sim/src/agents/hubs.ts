@@ -1,9 +1,9 @@
 /** The product's hub on every running member. Certificates are JSON here, and a key is its own digest. */
-import { agents } from "@aether/core/agent/state";
-import { makeLog } from "@aether/node/process/log";
-import { askMembers } from "@aether/node/sessions/ask-members";
-import { Hub } from "@aether/node/sessions/hub";
-import type { Liveness } from "@aether/node/sessions/liveness";
+import { agents } from "@aether/core/internal/agent/state";
+import { makeLog } from "@aether/node/internal/process/log";
+import { askMembers } from "@aether/node/internal/sessions/ask-members";
+import { Hub } from "@aether/node/internal/sessions/hub";
+import type { Liveness } from "@aether/node/internal/sessions/liveness";
 import {
   certificateDays,
   type AgentCertificate,
@@ -11,8 +11,8 @@ import {
   type Confirmation,
   type Heard,
   type SessionPorts,
-} from "@aether/node/sessions/ports";
-import type { Question, Reply } from "@aether/node/sessions/questions";
+} from "@aether/node/internal/sessions/ports";
+import type { Question, Reply } from "@aether/node/internal/sessions/questions";
 import type { Running, SimNode } from "../cluster/node.ts";
 import type { StartParts } from "../cluster/start.ts";
 import { clusterId } from "../world/names.ts";

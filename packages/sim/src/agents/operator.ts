@@ -1,11 +1,11 @@
 /** Hands out tokens, places jobs, drains and removes agents. Only a token is asked for again when no answer comes. */
-import { agentLevel } from "@aether/core/agent-protocol/endpoint";
-import { tokenIdOf } from "@aether/core/agent-protocol/token";
-import { CreateAgentToken } from "@aether/core/agent-token/commands";
-import { DrainAgent, RevokeAgent, ShutDownAgent, UndrainAgent } from "@aether/core/agent/commands";
-import { agents } from "@aether/core/agent/state";
-import { secretHash } from "@aether/node/agent/keys";
-import { jobs, PlaceJob } from "@aether/node/sessions/testing/job-noun";
+import { agentLevel } from "@aether/core/internal/agent-protocol/endpoint";
+import { tokenIdOf } from "@aether/core/internal/agent-protocol/token";
+import { CreateAgentToken } from "@aether/core/internal/agent-token/commands";
+import { DrainAgent, RevokeAgent, ShutDownAgent, UndrainAgent } from "@aether/core/internal/agent/commands";
+import { agents } from "@aether/core/internal/agent/state";
+import { secretHash } from "@aether/node/internal/agent/keys";
+import { jobs, PlaceJob } from "@aether/node/internal/sessions/testing/job-noun";
 import { insist } from "../cluster/newcomers.ts";
 import type { Stream } from "../world/stream.ts";
 import type { Box } from "./box.ts";

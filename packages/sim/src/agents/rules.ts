@@ -1,8 +1,8 @@
 /** What must hold between the committed log and the boxes, judged after each entry and whenever a box acts. */
-import { agents } from "@aether/core/agent/state";
-import type { DomainEvent } from "@aether/core/kernel/event";
-import type { Stamp } from "@aether/core/kernel/view";
-import type { Orders } from "@aether/node/agent/ports";
+import { agents } from "@aether/core/internal/agent/state";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import type { Stamp } from "@aether/core/internal/kernel/view";
+import type { Orders } from "@aether/node/internal/agent/ports";
 import { hold } from "../checks/violation.ts";
 import { isSingleton } from "../cluster/rules.ts";
 import { isInstalled } from "../world/names.ts";

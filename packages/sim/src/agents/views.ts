@@ -1,13 +1,13 @@
 /** What each agent should see at each index: a scan of the committed rows, without the product's indexes and renderers. */
-import { agentAddressOf, agentLevel } from "@aether/core/agent-protocol/endpoint";
-import { agents } from "@aether/core/agent/state";
-import { theCluster } from "@aether/core/cluster/state";
-import { generations } from "@aether/core/generation/state";
-import { canonicalJson } from "@aether/core/kernel/canonical-json";
-import type { World } from "@aether/core/kernel/world";
-import { members } from "@aether/core/node/state";
-import type { View } from "@aether/node/agent/ports";
-import { jobs } from "@aether/node/sessions/testing/job-noun";
+import { agentAddressOf, agentLevel } from "@aether/core/internal/agent-protocol/endpoint";
+import { agents } from "@aether/core/internal/agent/state";
+import { theCluster } from "@aether/core/internal/cluster/state";
+import { generations } from "@aether/core/internal/generation/state";
+import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
+import type { World } from "@aether/core/internal/kernel/world";
+import { members } from "@aether/core/internal/node/state";
+import type { View } from "@aether/node/internal/agent/ports";
+import { jobs } from "@aether/node/internal/sessions/testing/job-noun";
 
 const refusal = "needs a newer agent";
 const lineOf = (things: object): string => canonicalJson(things).replaceAll(/\n */g, "");

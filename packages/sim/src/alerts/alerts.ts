@@ -1,14 +1,14 @@
 /** The alerts of a run: gives each member the product's judge and notifier, and leads through the checks at the end. */
-import { agents } from "@aether/core/agent/state";
-import { AcknowledgeAlerts, EndSilence, SilenceAlerts } from "@aether/core/alert/commands";
-import { silences } from "@aether/core/alert/state";
-import { SetAlertRule } from "@aether/core/alert-rule/commands";
-import type { Command } from "@aether/core/kernel/command";
-import { SetReceiver } from "@aether/core/receiver/commands";
-import type { Notification } from "@aether/core/receiver/text";
-import type { Outcome } from "@aether/node/alerts/courier";
-import { judgeControllers } from "@aether/node/alerts/judge-controllers";
-import { notifierController } from "@aether/node/alerts/notifier";
+import { agents } from "@aether/core/internal/agent/state";
+import { AcknowledgeAlerts, EndSilence, SilenceAlerts } from "@aether/core/internal/alert/commands";
+import { silences } from "@aether/core/internal/alert/state";
+import { SetAlertRule } from "@aether/core/internal/alert-rule/commands";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { SetReceiver } from "@aether/core/internal/receiver/commands";
+import type { Notification } from "@aether/core/internal/receiver/text";
+import type { Outcome } from "@aether/node/internal/alerts/courier";
+import { judgeControllers } from "@aether/node/internal/alerts/judge-controllers";
+import { notifierController } from "@aether/node/internal/alerts/notifier";
 import { Scene } from "../agents/scene.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { insist } from "../cluster/newcomers.ts";

@@ -1,6 +1,12 @@
 /** The nodes' CPU use, drawn round by round and given to each member that runs. After the faults it stays as it is. */
-import { agents } from "@aether/core/agent/state";
-import { measureNames, roundMs, type Measures, type SampleFeed, type SampleRound } from "@aether/core/telemetry/measures";
+import { agents } from "@aether/core/internal/agent/state";
+import {
+  measureNames,
+  roundMs,
+  type Measures,
+  type SampleFeed,
+  type SampleRound,
+} from "@aether/core/internal/telemetry/measures";
 import type { Scene } from "../agents/scene.ts";
 import type { Process } from "../world/world.ts";
 

@@ -1,7 +1,7 @@
 /** Real daemons that reach each other through proxies: whose links are cut, who is held, and what ends by itself. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { leaderOf, memberFacts, sameDigests } from "@aether/node/testing/cluster-facts";
-import { eventually, type TestNode } from "@aether/node/testing/cluster-harness";
+import { leaderOf, memberFacts, sameDigests } from "@aether/node/internal/testing/cluster-facts";
+import { eventually, type TestNode } from "@aether/node/internal/testing/cluster-harness";
 import { makeStream } from "../world/stream.ts";
 import { Daemons } from "./chaos-cluster.ts";
 

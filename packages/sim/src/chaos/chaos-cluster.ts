@@ -3,15 +3,15 @@
  * started is ended by close().
  */
 import { existsSync } from "node:fs";
-import { memberFacts } from "@aether/node/testing/cluster-facts";
+import { memberFacts } from "@aether/node/internal/testing/cluster-facts";
 import {
   builtDaemon,
   eventually,
   makeClusterHarness,
   type ClusterHarness,
   type TestNode,
-} from "@aether/node/testing/cluster-harness";
-import type { TestClient } from "@aether/node/testing/test-client";
+} from "@aether/node/internal/testing/cluster-harness";
+import type { TestClient } from "@aether/node/internal/testing/test-client";
 import { makeStream, type Stream } from "../world/stream.ts";
 import type { ChaosCluster } from "./disaster.ts";
 import { LinkNet } from "./link-net.ts";

@@ -2,8 +2,8 @@
  * What a disaster is to a chaos run: something worse than a signal or a broken link, with a beginning and an end. It works
  * on nodes that it has taken for itself, so that nothing else starts, ends or stops them meanwhile.
  */
-import type { ClusterHarness, TestNode } from "@aether/node/testing/cluster-harness";
-import type { TestClient } from "@aether/node/testing/test-client";
+import type { ClusterHarness, TestNode } from "@aether/node/internal/testing/cluster-harness";
+import type { TestClient } from "@aether/node/internal/testing/test-client";
 import type { Stream } from "../world/stream.ts";
 
 export interface Disaster {

@@ -1,5 +1,5 @@
 /** What a chaos run leaves behind for the judge. Times are milliseconds of this process's monotonic clock. */
-import type { DomainEvent } from "@aether/core/kernel/event";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import type { Operation } from "../checks/linearizability.ts";
 
 export interface RecordedOperation extends Operation {

@@ -1,6 +1,6 @@
 /** Makes a schedule happen to a cluster. */
-import { memberFacts } from "@aether/node/testing/cluster-facts";
-import type { TestNode } from "@aether/node/testing/cluster-harness";
+import { memberFacts } from "@aether/node/internal/testing/cluster-facts";
+import type { TestNode } from "@aether/node/internal/testing/cluster-harness";
 import { makeStream, type Stream } from "../world/stream.ts";
 import type { Daemons } from "./chaos-cluster.ts";
 import type { Disaster } from "./disaster.ts";

@@ -1,7 +1,7 @@
 /** Each way of misbehaving, between real sockets. */
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { eventually } from "@aether/node/testing/cluster-harness";
+import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import { makeStream } from "../world/stream.ts";
 import { LinkProxy } from "./link-proxy.ts";
 

@@ -1,10 +1,10 @@
 /** Reads every member's whole log after the faults, and proves it as `aether audit verify` does. */
-import type { AuditAnswer } from "@aether/cli/context/api";
-import { ChainProof } from "@aether/cli/log/chain-proof";
-import { registry } from "@aether/core/registry";
-import { sameDigests } from "@aether/node/testing/cluster-facts";
-import { eventually, type TestNode } from "@aether/node/testing/cluster-harness";
-import { decodeCurrent } from "@aether/store/events/entry-codec";
+import type { AuditAnswer } from "@aether/cli/internal/context/api";
+import { ChainProof } from "@aether/cli/internal/log/chain-proof";
+import { registry } from "@aether/core/internal/registry";
+import { sameDigests } from "@aether/node/internal/testing/cluster-facts";
+import { eventually, type TestNode } from "@aether/node/internal/testing/cluster-harness";
+import { decodeCurrent } from "@aether/store/internal/events/entry-codec";
 import type { Daemons } from "./chaos-cluster.ts";
 import type { LogEntry, MemberEnd } from "./evidence.ts";
 

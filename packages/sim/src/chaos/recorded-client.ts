@@ -2,10 +2,15 @@
  * A client that writes down what it asked and what it was told: one operation at a time, over the product's own client. A
  * write keeps its request id through all tries; one whose outcome nobody could tell stays open.
  */
-import { openStreamClient, type StreamAnswer, type StreamClient, type StreamRead } from "@aether/node/client/stream-client";
-import type { ClientTlsOptions } from "@aether/node/identity/tls";
-import type { Command, Reason } from "@aether/core/kernel/command";
-import type { SettingRow } from "@aether/core/setting/state";
+import {
+  openStreamClient,
+  type StreamAnswer,
+  type StreamClient,
+  type StreamRead,
+} from "@aether/node/internal/client/stream-client";
+import type { ClientTlsOptions } from "@aether/node/internal/identity/tls";
+import type { Command, Reason } from "@aether/core/internal/kernel/command";
+import type { SettingRow } from "@aether/core/internal/setting/state";
 import { absent, type KeyCall, type KeyState } from "../checks/key-model.ts";
 import type { Stream } from "../world/stream.ts";
 import type { RecordedOperation } from "./evidence.ts";

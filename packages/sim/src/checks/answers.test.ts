@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { Membership, Msg, NodeId } from "@aether/raft/types";
+import type { Membership, Msg, NodeId } from "@aether/raft/internal/types";
 import { Answers } from "./answers.ts";
 
 const three: Membership = { voters: [1, 2, 3], outgoing: [], learners: [], learnersNext: [], autoLeave: false };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { Membership, Msg, NodeId } from "@aether/raft/types";
+import type { Membership, Msg, NodeId } from "@aether/raft/internal/types";
 import { Candidacies } from "./candidacies.ts";
 
 const start = { term: 0, index: 0 };

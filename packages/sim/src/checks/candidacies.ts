@@ -1,4 +1,4 @@
-import type { Envelope, Membership, NodeId } from "@aether/raft/types";
+import type { Envelope, Membership, NodeId } from "@aether/raft/internal/types";
 import { isQuorum } from "./history.ts";
 import { hold } from "./violation.ts";
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { applyConfigChange, encodeConfigChange } from "@aether/raft/core/config-change";
-import { type Change, type ConfigChange, type Entry, Kind, type Membership } from "@aether/raft/types";
+import { applyConfigChange, encodeConfigChange } from "@aether/raft/internal/core/config-change";
+import { type Change, type ConfigChange, type Entry, Kind, type Membership } from "@aether/raft/internal/types";
 import { wrongChange } from "./changes.ts";
 
 const plain = (voters: number[], learners: number[] = []): Membership => ({

@@ -1,5 +1,5 @@
-import { decodeConfigChange } from "@aether/raft/core/config-change";
-import type { Entry, Membership, NodeId } from "@aether/raft/types";
+import { decodeConfigChange } from "@aether/raft/internal/core/config-change";
+import type { Entry, Membership, NodeId } from "@aether/raft/internal/types";
 
 type Standing = "voter" | "learner" | "stranger";
 const meaning = { addVoter: "voter", addLearner: "learner", remove: "stranger" } as const;

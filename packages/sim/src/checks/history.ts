@@ -6,9 +6,9 @@ import { hashOf } from "../world/stream.ts";
 import { wrongChange } from "./changes.ts";
 import { Restores } from "./restores.ts";
 import { hold } from "./violation.ts";
-import type { DomainEvent, EventContext } from "@aether/core/kernel/event";
-import type { Registry } from "@aether/core/kernel/registry";
-import { decodeEntry } from "@aether/store/events/entry-codec";
+import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/event";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import { decodeEntry } from "@aether/store/internal/events/entry-codec";
 import {
   type AppendBatch,
   type Entry,
@@ -19,7 +19,7 @@ import {
   type Membership,
   type NodeId,
   type Role,
-} from "@aether/raft/types";
+} from "@aether/raft/internal/types";
 
 interface Committed {
   readonly term: number;

@@ -1,6 +1,6 @@
 /** The indexes and due times of every noun, against a full scan of the rows. */
-import type { ScanComparison } from "@aether/core/testing/full-scan";
-import type { EventStore } from "@aether/store/types";
+import type { ScanComparison } from "@aether/core/internal/testing/full-scan";
+import type { EventStore } from "@aether/store/internal/types";
 import { hold } from "./violation.ts";
 
 /** A scan after every entry would cost more than the rest of a run. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { Membership, NodeId } from "@aether/raft/types";
+import type { Membership, NodeId } from "@aether/raft/internal/types";
 import { isQuorum, quorumsMeet } from "./history.ts";
 
 const of = (voters: readonly NodeId[], outgoing: readonly NodeId[] = []): Membership => ({

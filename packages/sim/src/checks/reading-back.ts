@@ -3,9 +3,9 @@
  * the one after, and what is shown of a thing is all that was ever said of it from where the member's history begins, with nothing left
  * out. Where it begins differs: a snapshot brings no history, and what is compacted is gone.
  */
-import type { LogView, NodeId } from "@aether/raft/types";
-import { chainNext } from "@aether/store/events/audit-chain";
-import type { AuditRange, EventStore } from "@aether/store/types";
+import type { LogView, NodeId } from "@aether/raft/internal/types";
+import { chainNext } from "@aether/store/internal/events/audit-chain";
+import type { AuditRange, EventStore } from "@aether/store/internal/types";
 import type { History } from "./history.ts";
 import { hold } from "./violation.ts";
 

@@ -2,8 +2,8 @@
  * A reader that follows the whole log through whichever member runs, and holds the store to its word: entries in order,
  * each once, whole, none left out, the same as were committed; a place that is gone is said to be gone.
  */
-import type { RecordedEntry } from "@aether/core/kernel/event";
-import type { EventStore, Watch } from "@aether/store/types";
+import type { RecordedEntry } from "@aether/core/internal/kernel/event";
+import type { EventStore, Watch } from "@aether/store/internal/types";
 import type { Stream } from "../world/stream.ts";
 import type { Process, World } from "../world/world.ts";
 import type { History } from "./history.ts";

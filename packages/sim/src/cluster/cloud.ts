@@ -2,13 +2,13 @@
  * A modelled cloud for the controller of instances. Requests are delayed, and during the faults they fail before or after they take effect.
  * A node joins only from a machine that the leader has enrolled. Every change of a machine is checked against the committed log.
  */
-import type { CloudError, Instance, InstanceId, InstanceSpec, InstanceState } from "@aether/cloud/provider";
-import { AdoptInstance } from "@aether/core/instance/commands";
-import type { Command } from "@aether/core/kernel/command";
-import { secretHash } from "@aether/node/agent/keys";
-import { CloudSwitch, type CloudSwitchParts } from "@aether/node/fencing/cloud-switch";
-import { makeCall, placesBeside } from "@aether/node/fleet/calls";
-import type { CloudPort } from "@aether/node/fleet/controller";
+import type { CloudError, Instance, InstanceId, InstanceSpec, InstanceState } from "@aether/cloud/internal/provider";
+import { AdoptInstance } from "@aether/core/internal/instance/commands";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { secretHash } from "@aether/node/internal/agent/keys";
+import { CloudSwitch, type CloudSwitchParts } from "@aether/node/internal/fencing/cloud-switch";
+import { makeCall, placesBeside } from "@aether/node/internal/fleet/calls";
+import type { CloudPort } from "@aether/node/internal/fleet/controller";
 import { callback, fail, succeed, type Effect } from "effect/Effect";
 import { hold } from "../checks/violation.ts";
 import { addressOf } from "../world/names.ts";

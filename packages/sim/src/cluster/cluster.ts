@@ -1,11 +1,11 @@
 /** The nodes of one run, the network between them, and what everybody in the simulator needs to know of the whole. */
-import type { Command } from "@aether/core/kernel/command";
-import type { Registry } from "@aether/core/kernel/registry";
-import type { OpenSwitch } from "@aether/node/fencing/power-switch";
-import type { NodeController } from "@aether/node/runner/controller";
-import type { Liveness } from "@aether/node/sessions/liveness";
-import type { Question, Reply } from "@aether/node/sessions/questions";
-import { applyConfigChange, decodeConfigChange } from "@aether/raft/core/config-change";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import type { OpenSwitch } from "@aether/node/internal/fencing/power-switch";
+import type { NodeController } from "@aether/node/internal/runner/controller";
+import type { Liveness } from "@aether/node/internal/sessions/liveness";
+import type { Question, Reply } from "@aether/node/internal/sessions/questions";
+import { applyConfigChange, decodeConfigChange } from "@aether/raft/internal/core/config-change";
 import {
   type Entry,
   type EntryId,
@@ -14,8 +14,8 @@ import {
   type Membership,
   type NodeId,
   type OpenVerdict,
-} from "@aether/raft/types";
-import type { Answer, Submission } from "@aether/store/types";
+} from "@aether/raft/internal/types";
+import type { Answer, Submission } from "@aether/store/internal/types";
 import { presentBuild } from "../builds/build.ts";
 import { Answers } from "../checks/answers.ts";
 import { Candidacies } from "../checks/candidacies.ts";

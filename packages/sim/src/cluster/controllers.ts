@@ -1,11 +1,11 @@
 /** Starts the daemon's list of controllers on a simulated node. */
-import { instances } from "@aether/core/instance/state";
-import type { OpenSwitch } from "@aether/node/fencing/power-switch";
-import type { LeaderDutiesOptions } from "@aether/node/controllers/leader-duties";
-import { makeRefusalLedger, type RefusalLedger } from "@aether/node/gateway/refusals";
-import { endpointController, type EndpointPorts } from "@aether/node/names/endpoint-controller";
-import { makeLog } from "@aether/node/process/log";
-import { Liveness } from "@aether/node/sessions/liveness";
+import { instances } from "@aether/core/internal/instance/state";
+import type { OpenSwitch } from "@aether/node/internal/fencing/power-switch";
+import type { LeaderDutiesOptions } from "@aether/node/internal/controllers/leader-duties";
+import { makeRefusalLedger, type RefusalLedger } from "@aether/node/internal/gateway/refusals";
+import { endpointController, type EndpointPorts } from "@aether/node/internal/names/endpoint-controller";
+import { makeLog } from "@aether/node/internal/process/log";
+import { Liveness } from "@aether/node/internal/sessions/liveness";
 import { clusterId, clusterName } from "../world/names.ts";
 import { backupPort } from "./backup-port.ts";
 import type { Running } from "./node.ts";

@@ -2,9 +2,9 @@
  * A follower's way to the leader, for what its clients ask: the product's gateway hands it on, and whatever becomes of the
  * connection, there is one answer. (The product's own link is a websocket over TLS, under test elsewhere.)
  */
-import { reject, type Reason } from "@aether/core/kernel/command";
-import type { LeaderLink } from "@aether/node/gateway/gateway";
-import type { Answer } from "@aether/store/types";
+import { reject, type Reason } from "@aether/core/internal/kernel/command";
+import type { LeaderLink } from "@aether/node/internal/gateway/gateway";
+import type { Answer } from "@aether/store/internal/types";
 import type { Cluster } from "./cluster.ts";
 import type { SimNode } from "./node.ts";
 import type { Process } from "../world/world.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { Membership, Msg } from "@aether/raft/types";
+import type { Membership, Msg } from "@aether/raft/internal/types";
 import type { Running, SimNode } from "./node.ts";
 import { Process } from "../world/world.ts";
 import { type OpenCall, LivenessCheck } from "./liveness-check.ts";

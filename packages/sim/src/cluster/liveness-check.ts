@@ -3,7 +3,7 @@
  * those who asked it while it led, a question to a follower that it has no answer of. And it has to go by what it was told: what
  * those who ask it for its vote, or answer, know to be committed.
  */
-import type { EntryId, Envelope, Membership, Msg, NodeId } from "@aether/raft/types";
+import type { EntryId, Envelope, Membership, Msg, NodeId } from "@aether/raft/internal/types";
 import type { Running, SimNode } from "./node.ts";
 import type { Process } from "../world/world.ts";
 import { hold } from "../checks/violation.ts";

@@ -1,13 +1,13 @@
 /** One node: a disk that stays, and now and then a process on it. */
-import type { Watermark, Watermarks } from "@aether/node/member/watermarks";
-import type { Gateway } from "@aether/node/gateway/gateway";
-import type { PeerStatus } from "@aether/node/member/peer-status";
-import type { PeerAddress } from "@aether/node/member/peer-addresses";
-import type { RefusalLedger } from "@aether/node/gateway/refusals";
-import type { Driver } from "@aether/raft/driver/driver";
-import type { EntryId, LogStorage, NodeId, OpenVerdict } from "@aether/raft/types";
-import { decodeHard, hardKey } from "@aether/store/log/keys";
-import type { EventStore } from "@aether/store/types";
+import type { Watermark, Watermarks } from "@aether/node/internal/member/watermarks";
+import type { Gateway } from "@aether/node/internal/gateway/gateway";
+import type { PeerStatus } from "@aether/node/internal/member/peer-status";
+import type { PeerAddress } from "@aether/node/internal/member/peer-addresses";
+import type { RefusalLedger } from "@aether/node/internal/gateway/refusals";
+import type { Driver } from "@aether/raft/internal/driver/driver";
+import type { EntryId, LogStorage, NodeId, OpenVerdict } from "@aether/raft/internal/types";
+import { decodeHard, hardKey } from "@aether/store/internal/log/keys";
+import type { EventStore } from "@aether/store/internal/types";
 import { type Build, presentBuild } from "../builds/build.ts";
 import { Device, type DeviceFaults } from "../disk/device.ts";
 import { Disk } from "../disk/disk.ts";

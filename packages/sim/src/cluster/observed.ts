@@ -1,5 +1,5 @@
 /** The product's log and state machine with somebody looking on: what they do is told to the run's history, and done. */
-import { ScanComparison } from "@aether/core/testing/full-scan";
+import { ScanComparison } from "@aether/core/internal/testing/full-scan";
 import {
   type Entry,
   Kind,
@@ -10,10 +10,10 @@ import {
   type SnapMeta,
   type SnapshotStore,
   type StateMachine,
-} from "@aether/raft/types";
-import type { FileFolder } from "@aether/store/file-folder";
-import type { LogPorts } from "@aether/store/log/start";
-import type { EventStore } from "@aether/store/types";
+} from "@aether/raft/internal/types";
+import type { FileFolder } from "@aether/store/internal/file-folder";
+import type { LogPorts } from "@aether/store/internal/log/start";
+import type { EventStore } from "@aether/store/internal/types";
 import { presentBuild } from "../builds/build.ts";
 import { checkIndexes, scanEveryEntries } from "../checks/indexes.ts";
 import { hold } from "../checks/violation.ts";

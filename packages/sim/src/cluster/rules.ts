@@ -1,10 +1,10 @@
-import { agents } from "@aether/core/agent/state";
-import { reject } from "@aether/core/kernel/command";
-import type { Noun } from "@aether/core/kernel/noun";
-import { makeRegistry, type Registry } from "@aether/core/kernel/registry";
-import { registry } from "@aether/core/registry";
-import type { SettingRow } from "@aether/core/setting/state";
-import { job, jobs, PlaceJob } from "@aether/node/sessions/testing/job-noun";
+import { agents } from "@aether/core/internal/agent/state";
+import { reject } from "@aether/core/internal/kernel/command";
+import type { Noun } from "@aether/core/internal/kernel/noun";
+import { makeRegistry, type Registry } from "@aether/core/internal/kernel/registry";
+import { registry } from "@aether/core/internal/registry";
+import type { SettingRow } from "@aether/core/internal/setting/state";
+import { job, jobs, PlaceJob } from "@aether/node/internal/sessions/testing/job-noun";
 import type { Stream } from "../world/stream.ts";
 
 /** The rules that ship; or, to see that the digests notice, rules that throw dice while they evolve. */

@@ -1,6 +1,6 @@
 /** What has to be so at any moment, looked at now and then: what members count on is there. */
-import { watermarksOfLeader } from "@aether/node/member/watermarks";
-import type { CoreStatus } from "@aether/raft/types";
+import { watermarksOfLeader } from "@aether/node/internal/member/watermarks";
+import type { CoreStatus } from "@aether/raft/internal/types";
 import type { Cluster } from "./cluster.ts";
 import type { Running, SimNode } from "./node.ts";
 import { hold } from "../checks/violation.ts";

@@ -2,8 +2,8 @@
  * A process on a node's disk puts the product's parts together as aetherd does: log, event store, the rejoin check,
  * driver, the rounds of peer statuses, the controllers.
  */
-import type { Boot, LogStorage, NodeId, OpenVerdict, SnapshotStore } from "@aether/raft/types";
-import type { EventStore, EventStoreOptions } from "@aether/store/types";
+import type { Boot, LogStorage, NodeId, OpenVerdict, SnapshotStore } from "@aether/raft/internal/types";
+import type { EventStore, EventStoreOptions } from "@aether/store/internal/types";
 import { presentBuild } from "../builds/build.ts";
 import type { Device } from "../disk/device.ts";
 import { leaderLink } from "./leader-link.ts";

@@ -1,8 +1,8 @@
 /** A proxy for the product's `Entrance`: slow to take a table, with connections that linger, and visitors that follow its weights. */
-import type { Routing } from "@aether/core/routing/spec";
-import { noTraffic, type SideReading } from "@aether/core/routing/traffic";
-import { workloads } from "@aether/core/workload/state";
-import { forever, type Draining, type ProxyProcess, type ProxyTable } from "@aether/node/agent/entrance/ports";
+import type { Routing } from "@aether/core/internal/routing/spec";
+import { noTraffic, type SideReading } from "@aether/core/internal/routing/traffic";
+import { workloads } from "@aether/core/internal/workload/state";
+import { forever, type Draining, type ProxyProcess, type ProxyTable } from "@aether/node/internal/agent/entrance/ports";
 import type { Box, WorkHost } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";
 import type { Stream } from "../world/stream.ts";

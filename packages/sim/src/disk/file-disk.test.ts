@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { FileFolder, OpenFile } from "@aether/store/file-folder";
+import type { FileFolder, OpenFile } from "@aether/store/internal/file-folder";
 import { makeStream } from "../world/stream.ts";
 import { Process, World } from "../world/world.ts";
 import { Device, type DeviceFaults } from "./device.ts";

@@ -1,4 +1,4 @@
-import type { FileFolder, OpenFile } from "@aether/store/file-folder";
+import type { FileFolder, OpenFile } from "@aether/store/internal/file-folder";
 import type { Stream } from "../world/stream.ts";
 import type { Device } from "./device.ts";
 import { tear } from "./sectors.ts";

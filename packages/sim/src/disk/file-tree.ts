@@ -1,5 +1,5 @@
-import type { FileFolder } from "@aether/store/file-folder";
-import type { FolderTree } from "@aether/store/folder-tree";
+import type { FileFolder } from "@aether/store/internal/file-folder";
+import type { FolderTree } from "@aether/store/internal/folder-tree";
 import type { Stream } from "../world/stream.ts";
 import type { Device } from "./device.ts";
 import { FileDisk } from "./file-disk.ts";

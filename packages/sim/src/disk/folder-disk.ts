@@ -1,5 +1,5 @@
 /** Folders of files on a member's disk, as a repository needs them; each forgets, tears and keeps by itself when its machine dies. */
-import type { FolderTree } from "@aether/store/folder-tree";
+import type { FolderTree } from "@aether/store/internal/folder-tree";
 import type { Stream } from "../world/stream.ts";
 import type { Device } from "./device.ts";
 import { FileDisk } from "./file-disk.ts";

@@ -1,5 +1,5 @@
-import { type GuardFile, guardSlotBytes, type KeyValue } from "@aether/store/log/ports";
-import type { LogPorts } from "@aether/store/log/start";
+import { type GuardFile, guardSlotBytes, type KeyValue } from "@aether/store/internal/log/ports";
+import type { LogPorts } from "@aether/store/internal/log/start";
 import type { Stream } from "../world/stream.ts";
 import { Database } from "./database.ts";
 import type { Device } from "./device.ts";

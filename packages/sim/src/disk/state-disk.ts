@@ -1,5 +1,5 @@
-import { metaKey, type Range, type StateDb } from "@aether/store/events/state-db";
-import { decodeMeta } from "@aether/store/events/state-meta";
+import { metaKey, type Range, type StateDb } from "@aether/store/internal/events/state-db";
+import { decodeMeta } from "@aether/store/internal/events/state-meta";
 import type { Stream } from "../world/stream.ts";
 import { Database, keyText } from "./database.ts";
 import type { Device } from "./device.ts";

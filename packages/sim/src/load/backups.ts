@@ -2,16 +2,16 @@
  * Members write backups, each into a repository on its own disk, while all else goes on; now and then one dies of it. In the end every
  * commit that a disk was told to hold is there, is whole, and says what was wanted at its moment, byte for byte.
  */
-import { BackupFault, pathOf } from "@aether/core/backup/thing-files";
-import { canonicalJson } from "@aether/core/kernel/canonical-json";
-import type { BackupCodec } from "@aether/core/kernel/noun";
-import { makePlainWorld } from "@aether/core/kernel/plain-world";
-import { BackupReader } from "@aether/store/backup/backup-reader";
-import type { ListedBackup } from "@aether/store/backup/types";
-import { BackupWriter } from "@aether/store/backup/backup-writer";
-import { Repository } from "@aether/store/git/repository";
-import type { Oid } from "@aether/store/git/object";
-import { makePace, noPace } from "@aether/store/pace";
+import { BackupFault, pathOf } from "@aether/core/internal/backup/thing-files";
+import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
+import type { BackupCodec } from "@aether/core/internal/kernel/noun";
+import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { BackupReader } from "@aether/store/internal/backup/backup-reader";
+import type { ListedBackup } from "@aether/store/internal/backup/types";
+import { BackupWriter } from "@aether/store/internal/backup/backup-writer";
+import { Repository } from "@aether/store/internal/git/repository";
+import type { Oid } from "@aether/store/internal/git/object";
+import { makePace, noPace } from "@aether/store/internal/pace";
 import { hold } from "../checks/violation.ts";
 import { wantedFiles, type WantedFiles } from "../checks/restores.ts";
 import type { Cluster } from "../cluster/cluster.ts";

@@ -2,9 +2,9 @@
  * A client: one operation at a time on a few settings, over and over until it is answered or the client loses patience.
  * A write keeps its request id through all tries, whichever member it is tried at.
  */
-import type { Command } from "@aether/core/kernel/command";
-import type { SettingRow } from "@aether/core/setting/state";
-import type { Answer } from "@aether/store/types";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { SettingRow } from "@aether/core/internal/setting/state";
+import type { Answer } from "@aether/store/internal/types";
 import { hold } from "../checks/violation.ts";
 import { absent, type KeyCall, type KeyResult, type KeyState } from "../checks/key-model.ts";
 import type { Operation } from "../checks/linearizability.ts";

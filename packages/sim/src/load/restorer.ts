@@ -2,12 +2,12 @@
  * Somebody who keeps backups and restores them, with the product's own runner over the simulated network: the state of a moment, read
  * where a quorum confirms it, and brought back some time later, as a whole or in part, while others write.
  */
-import { chosenBy, type Chosen } from "@aether/core/backup/plan";
-import { parseThing } from "@aether/core/backup/thing-files";
-import { reject, type Command, type Rejection } from "@aether/core/kernel/command";
-import { registry } from "@aether/core/registry";
-import { RestoreRunner, type Restored, type Submitted } from "@aether/node/backup/restore-runner";
-import type { Answer } from "@aether/store/types";
+import { chosenBy, type Chosen } from "@aether/core/internal/backup/plan";
+import { parseThing } from "@aether/core/internal/backup/thing-files";
+import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
+import { registry } from "@aether/core/internal/registry";
+import { RestoreRunner, type Restored, type Submitted } from "@aether/node/internal/backup/restore-runner";
+import type { Answer } from "@aether/store/internal/types";
 import { wantedFiles } from "../checks/restores.ts";
 import { hold } from "../checks/violation.ts";
 import type { Cluster } from "../cluster/cluster.ts";

@@ -1,10 +1,10 @@
 /** A computer with two disks and the image on a stick. It runs the fake installer, or the product's agent. */
-import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
-import type { MachineInventory } from "@aether/core/hardware/inventory";
-import type { Plan } from "@aether/core/install-protocol/objects";
-import { secretHash } from "@aether/node/agent/keys";
-import { runInstaller, type FakeBox } from "@aether/node/installs/testing/fake-installer";
-import { bootFakeSystem } from "@aether/node/installs/testing/fake-system";
+import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
+import type { MachineInventory } from "@aether/core/internal/hardware/inventory";
+import type { Plan } from "@aether/core/internal/install-protocol/objects";
+import { secretHash } from "@aether/node/internal/agent/keys";
+import { runInstaller, type FakeBox } from "@aether/node/internal/installs/testing/fake-installer";
+import { bootFakeSystem } from "@aether/node/internal/installs/testing/fake-system";
 import type { Scene } from "../agents/scene.ts";
 import { hold } from "../checks/violation.ts";
 import type { MachinesPlan } from "../plan-machines.ts";

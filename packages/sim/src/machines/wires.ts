@@ -1,11 +1,11 @@
 /** The ways from a computer to the members: an installer's calls to the product's desk, and an agent's session with its hub. */
-import type { Link } from "@aether/core/agent-protocol/frames";
-import { pollMs } from "@aether/core/install-protocol/calls";
-import type { DialEvents } from "@aether/node/agent/ports";
-import type { Call } from "@aether/node/install-client/client";
-import { InstallDesk } from "@aether/node/installs/desk";
-import type { Accepted } from "@aether/node/sessions/hub";
-import type { AgentCertificate } from "@aether/node/sessions/ports";
+import type { Link } from "@aether/core/internal/agent-protocol/frames";
+import { pollMs } from "@aether/core/internal/install-protocol/calls";
+import type { DialEvents } from "@aether/node/internal/agent/ports";
+import type { Call } from "@aether/node/internal/install-client/client";
+import { InstallDesk } from "@aether/node/internal/installs/desk";
+import type { Accepted } from "@aether/node/internal/sessions/hub";
+import type { AgentCertificate } from "@aether/node/internal/sessions/ports";
 import { Hubs, type Serving } from "../agents/hubs.ts";
 import type { Scene } from "../agents/scene.ts";
 import { clusterId, nameAt } from "../world/names.ts";

@@ -1,15 +1,5 @@
 /** A private copy of the packages' sources, in which one fault at a time is put and taken out again. */
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Mutant, mutate } from "./patch.ts";
@@ -40,7 +30,6 @@ export function makeCopy(): Copy {
     const to = join(folder, "packages", name);
     mkdirSync(to, { recursive: true });
     cpSync(join(from, "src"), join(to, "src"), { recursive: true, filter: (path) => !path.endsWith(".test.ts") });
-    if (existsSync(join(from, "released"))) cpSync(join(from, "released"), join(to, "released"), { recursive: true });
     cpSync(join(from, "package.json"), join(to, "package.json"));
     linkModules(join(from, "node_modules"), join(to, "node_modules"), names);
   }

@@ -1,4 +1,13 @@
-import type { Envelope, NodeId, Peer, SnapMeta, SnapshotStore, SnapshotWriter, Term, Transport } from "@aether/raft/types";
+import type {
+  Envelope,
+  NodeId,
+  Peer,
+  SnapMeta,
+  SnapshotStore,
+  SnapshotWriter,
+  Term,
+  Transport,
+} from "@aether/raft/internal/types";
 import type { Build } from "../builds/build.ts";
 import type { Process } from "../world/world.ts";
 import type { Network } from "./network.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { NodeId, SnapshotStore } from "@aether/raft/types";
+import type { NodeId, SnapshotStore } from "@aether/raft/internal/types";
 import { makeStream } from "../world/stream.ts";
 import { Process, World } from "../world/world.ts";
 import type { Endpoint } from "./endpoint.ts";

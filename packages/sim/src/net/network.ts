@@ -3,7 +3,7 @@
  * lost, repeated, held up or overtaken; links have a limit, can clog, and can be cut in one direction.
  */
 import { crc32 } from "node:zlib";
-import type { Envelope, NodeId, SnapshotStore } from "@aether/raft/types";
+import type { Envelope, NodeId, SnapshotStore } from "@aether/raft/internal/types";
 import { type Build, presentBuild } from "../builds/build.ts";
 import { clusterId } from "../world/names.ts";
 import { hold } from "../checks/violation.ts";

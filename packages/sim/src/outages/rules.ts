@@ -1,11 +1,11 @@
 /** What must go on whatever the members do. It looks at programs, proxies and names, and never at who leads or who has a lease. */
-import { agents } from "@aether/core/agent/state";
-import type { EntranceView } from "@aether/core/entrance/settings";
-import type { Routing } from "@aether/core/routing/spec";
-import { endpoints } from "@aether/core/service/state";
-import { thingsOf } from "@aether/node/agent/entrance/things";
-import type { Orders } from "@aether/node/agent/ports";
-import { placementsOf } from "@aether/node/agent/work/view";
+import { agents } from "@aether/core/internal/agent/state";
+import type { EntranceView } from "@aether/core/internal/entrance/settings";
+import type { Routing } from "@aether/core/internal/routing/spec";
+import { endpoints } from "@aether/core/internal/service/state";
+import { thingsOf } from "@aether/node/internal/agent/entrance/things";
+import type { Orders } from "@aether/node/internal/agent/ports";
+import { placementsOf } from "@aether/node/internal/agent/work/view";
 import type { Box } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";
 import { hold } from "../checks/violation.ts";

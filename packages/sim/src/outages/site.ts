@@ -1,14 +1,14 @@
 /** What a box has beside supervisor and entrance: an address, ports with the product's holds, and the product's names and secrets. */
-import type { FetchedSecret } from "@aether/core/secret/names";
-import { AgentFolder } from "@aether/node/agent/folder";
-import type { AgentDisk } from "@aether/node/agent/host";
-import { Directory, type Changes } from "@aether/node/agent/names/directory";
-import { EndpointsFile } from "@aether/node/agent/names/endpoints-file";
-import { PortHolds } from "@aether/node/agent/resources/port-holds";
-import { withSecrets } from "@aether/node/agent/resources/secrets";
-import { TaskSecrets } from "@aether/node/agent/resources/task-secrets";
-import type { Task } from "@aether/node/agent/runtime/runtime";
-import type { WorkPorts } from "@aether/node/agent/work/ports";
+import type { FetchedSecret } from "@aether/core/internal/secret/names";
+import { AgentFolder } from "@aether/node/internal/agent/folder";
+import type { AgentDisk } from "@aether/node/internal/agent/host";
+import { Directory, type Changes } from "@aether/node/internal/agent/names/directory";
+import { EndpointsFile } from "@aether/node/internal/agent/names/endpoints-file";
+import { PortHolds } from "@aether/node/internal/agent/resources/port-holds";
+import { withSecrets } from "@aether/node/internal/agent/resources/secrets";
+import { TaskSecrets } from "@aether/node/internal/agent/resources/task-secrets";
+import type { Task } from "@aether/node/internal/agent/runtime/runtime";
+import type { WorkPorts } from "@aether/node/internal/agent/work/ports";
 import type { Box, BoxWork, WorkHost } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";
 import type { Machine } from "../workloads/machine.ts";

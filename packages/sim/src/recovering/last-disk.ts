@@ -3,12 +3,18 @@
  * disks are taken for gone. The run goes on; at its end the image is recovered as `aether cluster recover` does it, and judged by the
  * run's own record (recovered-check.ts). Once in a while the recovery is killed at a write, and begun again from the image.
  */
-import type { SnapshotStore } from "@aether/raft/types";
-import { openEventStoreOn, type StateFolders } from "@aether/store/events/open";
-import { decodeHard, hardKey } from "@aether/store/log/keys";
-import { type LogPorts, startLog } from "@aether/store/log/start";
-import { recoverDisk, type CopiedDisk, type Recovered, type RecoverRequest, type Unusable } from "@aether/store/recover/recover";
-import { openSnapshotsOn } from "@aether/store/snapshots";
+import type { SnapshotStore } from "@aether/raft/internal/types";
+import { openEventStoreOn, type StateFolders } from "@aether/store/internal/events/open";
+import { decodeHard, hardKey } from "@aether/store/internal/log/keys";
+import { type LogPorts, startLog } from "@aether/store/internal/log/start";
+import {
+  recoverDisk,
+  type CopiedDisk,
+  type Recovered,
+  type RecoverRequest,
+  type Unusable,
+} from "@aether/store/internal/recover/recover";
+import { openSnapshotsOn } from "@aether/store/internal/snapshots";
 import { checkRecovered, checkUnusable, type LeftDisk } from "./recovered-check.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { clusterId } from "../world/names.ts";

@@ -1,5 +1,5 @@
 /** The rules of the feature level, checked on each entry before the first member applies it. */
-import type { DomainEvent } from "@aether/core/kernel/event";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { oldBuild, presentBuild } from "../builds/build.ts";
 import { hold } from "../checks/violation.ts";
 import type { Cluster } from "../cluster/cluster.ts";

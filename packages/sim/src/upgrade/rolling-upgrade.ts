@@ -2,9 +2,9 @@
  * The operator of a run with mixed versions: upgrades some nodes, takes some of them back, then upgrades all. It does not wait for a
  * node to be well, and it asks for the new level and its commands long before they can be had.
  */
-import type { Command } from "@aether/core/kernel/command";
-import { sizeMax } from "@aether/core/kernel/grammar";
-import { settledLevel } from "@aether/node/member/levels";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { sizeMax } from "@aether/core/internal/kernel/grammar";
+import { settledLevel } from "@aether/node/internal/member/levels";
 import { type Build, oldBuild, presentBuild } from "../builds/build.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { addressOf, clusterName } from "../world/names.ts";

@@ -1,15 +1,15 @@
 /** What a box has for workloads: records and volumes on its disk, programs, and the product's supervisor in each process of its agent. */
-import { agents } from "@aether/core/agent/state";
-import { bidTopic, windowMs, type Announcement, type BidAnswer } from "@aether/core/bid/protocol";
-import { answerOf } from "@aether/core/bid/score";
-import type { World } from "@aether/core/kernel/world";
-import { reservedIn } from "@aether/node/agent/bid/offer";
-import { Uncovered } from "@aether/node/agent/runtime/guard";
-import type { Task } from "@aether/node/agent/runtime/runtime";
-import { emptyView } from "@aether/node/agent/view";
-import type { TaskRecord, WorkPorts } from "@aether/node/agent/work/ports";
-import { Supervisor } from "@aether/node/agent/work/supervisor";
-import { volumeIdsOf } from "@aether/node/agent/work/view";
+import { agents } from "@aether/core/internal/agent/state";
+import { bidTopic, windowMs, type Announcement, type BidAnswer } from "@aether/core/internal/bid/protocol";
+import { answerOf } from "@aether/core/internal/bid/score";
+import type { World } from "@aether/core/internal/kernel/world";
+import { reservedIn } from "@aether/node/internal/agent/bid/offer";
+import { Uncovered } from "@aether/node/internal/agent/runtime/guard";
+import type { Task } from "@aether/node/internal/agent/runtime/runtime";
+import { emptyView } from "@aether/node/internal/agent/view";
+import type { TaskRecord, WorkPorts } from "@aether/node/internal/agent/work/ports";
+import { Supervisor } from "@aether/node/internal/agent/work/supervisor";
+import { volumeIdsOf } from "@aether/node/internal/agent/work/view";
 import type { Box, BoxWork, WorkHost } from "../agents/box.ts";
 import type { Scene } from "../agents/scene.ts";
 import { Deadman, type Watchdog } from "./deadman.ts";

@@ -1,13 +1,19 @@
 /** Declares, changes, moves and removes workloads until the faults end. */
-import { ShutDownAgent } from "@aether/core/agent/commands";
-import { agents } from "@aether/core/agent/state";
-import type { Command } from "@aether/core/kernel/command";
-import { MovePlacement } from "@aether/core/placement/commands";
-import { SetPool } from "@aether/core/pool/commands";
-import { defaultPool } from "@aether/core/pool/state";
-import { SetTenant } from "@aether/core/tenant/commands";
-import { GiB } from "@aether/core/workload-spec/testing/specs";
-import { DeclareWorkload, RemoveWorkload, RestartWorkload, StartWorkload, StopWorkload } from "@aether/core/workload/commands";
+import { ShutDownAgent } from "@aether/core/internal/agent/commands";
+import { agents } from "@aether/core/internal/agent/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { MovePlacement } from "@aether/core/internal/placement/commands";
+import { SetPool } from "@aether/core/internal/pool/commands";
+import { defaultPool } from "@aether/core/internal/pool/state";
+import { SetTenant } from "@aether/core/internal/tenant/commands";
+import { GiB } from "@aether/core/internal/workload-spec/testing/specs";
+import {
+  DeclareWorkload,
+  RemoveWorkload,
+  RestartWorkload,
+  StartWorkload,
+  StopWorkload,
+} from "@aether/core/internal/workload/commands";
 import type { Scene } from "../agents/scene.ts";
 import { insist } from "../cluster/newcomers.ts";
 import type { WorkloadsPlan } from "../plan-workloads.ts";

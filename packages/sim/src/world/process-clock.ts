@@ -1,4 +1,4 @@
-import type { Clock } from "@aether/raft/types";
+import type { Clock } from "@aether/raft/internal/types";
 import type { Process, World } from "./world.ts";
 
 /** Where a process's clocks stand: how fast its monotonic one runs, and how far its wall clock is off (steps included). */

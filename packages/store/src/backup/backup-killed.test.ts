@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { registry } from "@aether/core/registry";
+import { registry } from "@aether/core/internal/registry";
 import { afterEach, describe, expect, it } from "vitest";
 import { dyingTree, killed } from "../git/testing/dying-tree.ts";
 import { noPace } from "../pace.ts";

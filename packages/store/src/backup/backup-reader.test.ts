@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { manifestText } from "@aether/core/backup/manifest";
-import { BackupFault, pathOf, type WantedThing } from "@aether/core/backup/thing-files";
-import type { Noun } from "@aether/core/kernel/noun";
-import { makeRegistry } from "@aether/core/kernel/registry";
-import { memberOf } from "@aether/core/testing/rules-bench";
-import { registry } from "@aether/core/registry";
+import { manifestText } from "@aether/core/internal/backup/manifest";
+import { BackupFault, pathOf, type WantedThing } from "@aether/core/internal/backup/thing-files";
+import type { Noun } from "@aether/core/internal/kernel/noun";
+import { makeRegistry } from "@aether/core/internal/kernel/registry";
+import { memberOf } from "@aether/core/internal/testing/rules-bench";
+import { registry } from "@aether/core/internal/registry";
 import { afterEach, describe, expect, it } from "vitest";
 import { blobOf, commitOf, oidOf, treeOf } from "../git/object.ts";
 import { Folders } from "../git/folders.ts";

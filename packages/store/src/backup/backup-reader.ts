@@ -1,9 +1,15 @@
 /** Reads the commits of a backup's repository: what there is, what a commit holds, what it changed. Writes nothing. */
-import { manifestPath, type Manifest } from "@aether/core/backup/manifest";
-import { upcastWanted } from "@aether/core/backup/codec-version";
-import { BackupFault, observedFolder, parseObserved, parseThing, type WantedThing } from "@aether/core/backup/thing-files";
-import type { BackupCodec } from "@aether/core/kernel/noun";
-import type { Registry } from "@aether/core/kernel/registry";
+import { manifestPath, type Manifest } from "@aether/core/internal/backup/manifest";
+import { upcastWanted } from "@aether/core/internal/backup/codec-version";
+import {
+  BackupFault,
+  observedFolder,
+  parseObserved,
+  parseThing,
+  type WantedThing,
+} from "@aether/core/internal/backup/thing-files";
+import type { BackupCodec } from "@aether/core/internal/kernel/noun";
+import type { Registry } from "@aether/core/internal/kernel/registry";
 import { Folders } from "../git/folders.ts";
 import type { Oid } from "../git/object.ts";
 import { Repository } from "../git/repository.ts";

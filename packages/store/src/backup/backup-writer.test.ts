@@ -1,5 +1,5 @@
-import { pathOf } from "@aether/core/backup/thing-files";
-import { memberOf } from "@aether/core/testing/rules-bench";
+import { pathOf } from "@aether/core/internal/backup/thing-files";
+import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { afterEach, describe, expect, it } from "vitest";
 import { BackedUp, fsck } from "./testing/backed-up.ts";
 import { filesOfCommit, filesOfWorld } from "./testing/world-files.ts";

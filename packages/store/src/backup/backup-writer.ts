@@ -5,8 +5,8 @@
  * Killed anywhere it leaves the branch where it was or at the new commit. The same state of the same cluster, on top of the same commit and
  * for the same cause, is the same commit whoever writes it.
  */
-import type { Registry } from "@aether/core/kernel/registry";
-import { theCluster } from "@aether/core/cluster/state";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import { theCluster } from "@aether/core/internal/cluster/state";
 import { eventLoop } from "../timing.ts";
 import type { FolderTree } from "../folder-tree.ts";
 import { Folders } from "../git/folders.ts";

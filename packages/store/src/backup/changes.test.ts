@@ -1,4 +1,4 @@
-import { registry } from "@aether/core/registry";
+import { registry } from "@aether/core/internal/registry";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type ChangeKind, Changes, messageOf, parseMessage } from "./changes.ts";

@@ -1,5 +1,5 @@
 /** What a commit changes of what is wanted, counted and partly named; and how its message says so. */
-import type { Registry } from "@aether/core/kernel/registry";
+import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { LogPosition } from "../types.ts";
 
 export type ChangeKind = "created" | "changed" | "removed";

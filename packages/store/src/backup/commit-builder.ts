@@ -1,10 +1,17 @@
 /** One commit in the making: things are put where their files belong, and what that changes becomes objects of one pack. */
-import { factsPath, factsText, isFactsPath } from "@aether/core/backup/fact-files";
-import { manifestFormat, manifestPath, manifestText, type Manifest } from "@aether/core/backup/manifest";
-import { BackupFault, observedFolder, observedFile, parseThing, pathOf, wantedFile } from "@aether/core/backup/thing-files";
-import type { Noun } from "@aether/core/kernel/noun";
-import type { Registry } from "@aether/core/kernel/registry";
-import type { Stored } from "@aether/core/kernel/world";
+import { factsPath, factsText, isFactsPath } from "@aether/core/internal/backup/fact-files";
+import { manifestFormat, manifestPath, manifestText, type Manifest } from "@aether/core/internal/backup/manifest";
+import {
+  BackupFault,
+  observedFolder,
+  observedFile,
+  parseThing,
+  pathOf,
+  wantedFile,
+} from "@aether/core/internal/backup/thing-files";
+import type { Noun } from "@aether/core/internal/kernel/noun";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import type { Stored } from "@aether/core/internal/kernel/world";
 import { Folders } from "../git/folders.ts";
 import { blobOf, commitOf, oidOf, type Oid } from "../git/object.ts";
 import { ObjectPack } from "../git/object-pack.ts";

@@ -1,7 +1,7 @@
-import { registry } from "@aether/core/registry";
-import { memberOf, readyCluster, type RulesBench } from "@aether/core/testing/rules-bench";
-import { wantedFile } from "@aether/core/backup/thing-files";
-import type { Noun } from "@aether/core/kernel/noun";
+import { registry } from "@aether/core/internal/registry";
+import { memberOf, readyCluster, type RulesBench } from "@aether/core/internal/testing/rules-bench";
+import { wantedFile } from "@aether/core/internal/backup/thing-files";
+import type { Noun } from "@aether/core/internal/kernel/noun";
 import { describe, expect, it } from "vitest";
 import { blobOf, oidOf } from "../git/object.ts";
 import { Gathered } from "./gathered.ts";

@@ -1,11 +1,11 @@
 /** Backups that were written long ago, by versions that knew other forms. */
 import { join } from "node:path";
-import { planRestore } from "@aether/core/backup/plan";
-import { BackupFault, type WantedThing } from "@aether/core/backup/thing-files";
-import type { BackupCodec, Noun } from "@aether/core/kernel/noun";
-import { makePlainWorld } from "@aether/core/kernel/plain-world";
-import { makeRegistry, type Registry } from "@aether/core/kernel/registry";
-import { registry } from "@aether/core/registry";
+import { planRestore } from "@aether/core/internal/backup/plan";
+import { BackupFault, type WantedThing } from "@aether/core/internal/backup/thing-files";
+import type { BackupCodec, Noun } from "@aether/core/internal/kernel/noun";
+import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makeRegistry, type Registry } from "@aether/core/internal/kernel/registry";
+import { registry } from "@aether/core/internal/registry";
 import { describe, expect, it } from "vitest";
 import { BackupReader } from "./backup-reader.ts";
 

@@ -1,9 +1,9 @@
-import { noReservation } from "@aether/core/bid/protocol";
-import type { DomainEvent } from "@aether/core/kernel/event";
-import { PlacementAbandoned, PlacementForgotten, PlacementMade } from "@aether/core/placement/events";
-import { specOf } from "@aether/core/workload-spec/testing/specs";
-import { WorkloadDeclared, WorkloadRunDue, WorkloadRunEnded } from "@aether/core/workload/events";
-import { Kind } from "@aether/raft/types";
+import { noReservation } from "@aether/core/internal/bid/protocol";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import { PlacementAbandoned, PlacementForgotten, PlacementMade } from "@aether/core/internal/placement/events";
+import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
+import { WorkloadDeclared, WorkloadRunDue, WorkloadRunEnded } from "@aether/core/internal/workload/events";
+import { Kind } from "@aether/raft/internal/types";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { encodeEntry } from "../events/entry-codec.ts";
 import { operator } from "../events/testing/one-member.ts";

@@ -1,8 +1,8 @@
 /** Rows made again beside the cluster's own: those of a backup, and what came after it. */
-import type { DomainEvent, EventContext } from "@aether/core/kernel/event";
-import { MemoryWorld } from "@aether/core/kernel/memory-world";
-import type { Noun } from "@aether/core/kernel/noun";
-import type { Registry } from "@aether/core/kernel/registry";
+import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/event";
+import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
+import type { Noun } from "@aether/core/internal/kernel/noun";
+import type { Registry } from "@aether/core/internal/kernel/registry";
 
 /** What the rows began with is too little for what came after. */
 export class TooLittle extends Error {

@@ -1,7 +1,7 @@
 /** What writing and reading a backup's repository gives. */
-import type { Manifest } from "@aether/core/backup/manifest";
-import type { WantedThing } from "@aether/core/backup/thing-files";
-import type { Stored } from "@aether/core/kernel/world";
+import type { Manifest } from "@aether/core/internal/backup/manifest";
+import type { WantedThing } from "@aether/core/internal/backup/thing-files";
+import type { Stored } from "@aether/core/internal/kernel/world";
 import type { Oid } from "../git/object.ts";
 
 /** A commit that was written. */

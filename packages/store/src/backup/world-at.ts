@@ -2,11 +2,11 @@
  * The world as it was at any log position that can still be had: the rows of the newest backup at or before it, and after them the log's entries;
  * or the log alone, while it is held from its first entry on.
  */
-import { manifestPath, type Manifest } from "@aether/core/backup/manifest";
-import { BackupFault } from "@aether/core/backup/thing-files";
-import { theCluster } from "@aether/core/cluster/state";
-import type { Registry } from "@aether/core/kernel/registry";
-import type { World } from "@aether/core/kernel/world";
+import { manifestPath, type Manifest } from "@aether/core/internal/backup/manifest";
+import { BackupFault } from "@aether/core/internal/backup/thing-files";
+import { theCluster } from "@aether/core/internal/cluster/state";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import type { World } from "@aether/core/internal/kernel/world";
 import { entriesOf, ObjectDamaged, type Oid } from "../git/object.ts";
 import { Steps } from "../git/steps.ts";
 import { noPace, type Pace } from "../pace.ts";

@@ -5,7 +5,7 @@
  * number, then length and name) · length and bytes of the id · length and bytes of the fingerprint · distance of its index to the
  * one before (for the first: the index) · version · length and bytes (msgpack) of what decide gave back, 0 for nothing
  */
-import { invariant } from "@aether/raft/errors";
+import { invariant } from "@aether/raft/internal/errors";
 import type { AnswerTable, Client } from "./answer-table.ts";
 import type { NewAnswer } from "./sessions.ts";
 import { ByteReader, ByteWriter } from "./varint.ts";

@@ -5,7 +5,7 @@
  *
  * An answer is found by its seq, through a hash of client and request id, or as its client's oldest.
  */
-import { invariant } from "@aether/raft/errors";
+import { invariant } from "@aether/raft/internal/errors";
 
 /** A client that has answers here. Its answers form a list by age; the clients one by their latest answer. */
 export class Client {

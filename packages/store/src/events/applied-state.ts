@@ -3,12 +3,12 @@
  * the disk follows behind.
  */
 import { createHash } from "node:crypto";
-import type { DomainEvent, EventContext } from "@aether/core/kernel/event";
-import type { Noun } from "@aether/core/kernel/noun";
-import type { Registry } from "@aether/core/kernel/registry";
-import { invariant } from "@aether/raft/errors";
-import { Kind } from "@aether/raft/types";
-import type { Entry, EntryId, Membership } from "@aether/raft/types";
+import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/event";
+import type { Noun } from "@aether/core/internal/kernel/noun";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import { invariant } from "@aether/raft/internal/errors";
+import { Kind } from "@aether/raft/internal/types";
+import type { Entry, EntryId, Membership } from "@aether/raft/internal/types";
 import type { StateDigest } from "../types.ts";
 import { AuditTrail, chainGenesis } from "./audit-chain.ts";
 import { readEntry } from "./entry-reader.ts";

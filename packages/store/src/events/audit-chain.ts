@@ -3,7 +3,7 @@
  * changing every digest after it. A reader needs nothing but {@link chainNext} to prove a range.
  */
 import { createHash, hash } from "node:crypto";
-import { invariant } from "@aether/raft/errors";
+import { invariant } from "@aether/raft/internal/errors";
 
 export const digestBytes = 32;
 

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
-import { entryBytesMax } from "@aether/core/kernel/event";
-import type { EntryPayload } from "@aether/core/kernel/event";
-import { admittedJson } from "@aether/core/testing/admitted-json";
+import { entryBytesMax } from "@aether/core/internal/kernel/event";
+import type { EntryPayload } from "@aether/core/internal/kernel/event";
+import { admittedJson } from "@aether/core/internal/testing/admitted-json";
 import { describe, expect, it } from "vitest";
 import { EntryTooLarge, decodeCurrent, decodeEntry, encodeEntry } from "./entry-codec.ts";
 import { keyNumber, numberKey, parseRowKey, rowKey } from "./state-db.ts";

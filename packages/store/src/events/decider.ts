@@ -5,16 +5,16 @@
  * for each other. A decision that appends nothing (a refusal by the rules, or "already so") is an observation of that
  * same state: it is answered only when what it was based on has committed and a quorum has confirmed this leader.
  */
-import { theCluster } from "@aether/core/cluster/state";
-import { isRejection, reject } from "@aether/core/kernel/command";
-import type { Command, CommandType, Rejection } from "@aether/core/kernel/command";
-import { nameAtLevel, type DomainEvent, type EntryPayload, type RecordedRequest } from "@aether/core/kernel/event";
-import type { Noun } from "@aether/core/kernel/noun";
-import { asWritten, namesOf, type Registry } from "@aether/core/kernel/registry";
-import { tenantOf } from "@aether/core/kernel/tenancy";
-import type { World } from "@aether/core/kernel/world";
-import { invariant } from "@aether/raft/errors";
-import type { Index, Refusal, Role, Term } from "@aether/raft/types";
+import { theCluster } from "@aether/core/internal/cluster/state";
+import { isRejection, reject } from "@aether/core/internal/kernel/command";
+import type { Command, CommandType, Rejection } from "@aether/core/internal/kernel/command";
+import { nameAtLevel, type DomainEvent, type EntryPayload, type RecordedRequest } from "@aether/core/internal/kernel/event";
+import type { Noun } from "@aether/core/internal/kernel/noun";
+import { asWritten, namesOf, type Registry } from "@aether/core/internal/kernel/registry";
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import type { World } from "@aether/core/internal/kernel/world";
+import { invariant } from "@aether/raft/internal/errors";
+import type { Index, Refusal, Role, Term } from "@aether/raft/internal/types";
 import type { Answer, ConsensusPort, EventStoreOptions, Submission } from "../types.ts";
 import type { AppliedState } from "./applied-state.ts";
 import { nounOf } from "./applied-state.ts";

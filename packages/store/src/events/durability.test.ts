@@ -1,7 +1,7 @@
 import { cp, readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
-import { Kind } from "@aether/raft/types";
+import { Kind } from "@aether/raft/internal/types";
 import { boxRegistry, filled } from "./testing/box-noun.ts";
 import { HandLog, OneMember, operator, picture, someHistory } from "./testing/one-member.ts";
 import type { MemberOptions } from "./testing/one-member.ts";

@@ -2,9 +2,9 @@
  * One entry's payload as bytes and back. The bytes are forever: golden files in fixtures/events/ hold every version of
  * every event type, and older events are brought up to date on reading, never rewritten.
  */
-import { entryBytesMax } from "@aether/core/kernel/event";
-import type { DomainEvent, EntryPayload, RecordedRequest } from "@aether/core/kernel/event";
-import type { Registry } from "@aether/core/kernel/registry";
+import { entryBytesMax } from "@aether/core/internal/kernel/event";
+import type { DomainEvent, EntryPayload, RecordedRequest } from "@aether/core/internal/kernel/event";
+import type { Registry } from "@aether/core/internal/kernel/registry";
 import { packValue, unpackValue } from "./value-codec.ts";
 
 /** The payload is larger than one entry may be; nothing was proposed. */

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import * as fc from "fast-check";
-import type { EntryPayload } from "@aether/core/kernel/event";
-import { registry } from "@aether/core/registry";
-import { admittedJson } from "@aether/core/testing/admitted-json";
+import type { EntryPayload } from "@aether/core/internal/kernel/event";
+import { registry } from "@aether/core/internal/registry";
+import { admittedJson } from "@aether/core/internal/testing/admitted-json";
 import { describe, expect, it } from "vitest";
 import { decodeCurrent, encodeEntry } from "./entry-codec.ts";
 import { readEntry, readPacked } from "./entry-reader.ts";

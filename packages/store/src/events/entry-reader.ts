@@ -6,8 +6,8 @@
  * by their bytes instead of being made anew, and a request's id and fingerprint stay the bytes they are. Whatever it does
  * not know, or that is no whole entry, goes to the general decoder, which has the last word on what an entry is.
  */
-import type { DomainEvent, Identity } from "@aether/core/kernel/event";
-import type { Registry } from "@aether/core/kernel/registry";
+import type { DomainEvent, Identity } from "@aether/core/internal/kernel/event";
+import type { Registry } from "@aether/core/internal/kernel/registry";
 import { decodeCurrent, entryFormat } from "./entry-codec.ts";
 import type { NewAnswer } from "./sessions.ts";
 import { unpackValue, utf8Slice } from "./value-codec.ts";

@@ -1,10 +1,20 @@
 /** One member's event store: applies what consensus commits, decides while it leads, and serves readers. */
-import type { DomainEvent, RecordedEntry } from "@aether/core/kernel/event";
-import { failpoints } from "@aether/core/kernel/failpoint";
-import type { Registry } from "@aether/core/kernel/registry";
-import { forwardingWorld, type World } from "@aether/core/kernel/world";
-import { ReadFailed, invariant } from "@aether/raft/errors";
-import type { Entry, Index, LogView, Membership, Ready, Role, SnapMeta, SnapshotStore, StateMachine } from "@aether/raft/types";
+import type { DomainEvent, RecordedEntry } from "@aether/core/internal/kernel/event";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import { forwardingWorld, type World } from "@aether/core/internal/kernel/world";
+import { ReadFailed, invariant } from "@aether/raft/internal/errors";
+import type {
+  Entry,
+  Index,
+  LogView,
+  Membership,
+  Ready,
+  Role,
+  SnapMeta,
+  SnapshotStore,
+  StateMachine,
+} from "@aether/raft/internal/types";
 import { makePace } from "../pace.ts";
 import { readRows } from "../snapshots.ts";
 import { Turns } from "../turns.ts";

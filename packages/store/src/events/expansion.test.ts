@@ -1,6 +1,6 @@
 /** One entry that makes many staged events count: the only entries whose events are not all in them. */
-import type { RecordedEntry } from "@aether/core/kernel/event";
-import { registry } from "@aether/core/registry";
+import type { RecordedEntry } from "@aether/core/internal/kernel/event";
+import { registry } from "@aether/core/internal/registry";
 import { afterEach, describe, expect, it } from "vitest";
 import { OneMember, carry } from "./testing/one-member.ts";
 import { apply, arranged, begin, gone, ok, pictureOf, set, stage, staged, desired } from "./testing/restoring.ts";

@@ -1,6 +1,6 @@
 /** The digest by which a repeated request is recognised. It is stored in the log, so every release must compute the same. */
 import { hash } from "node:crypto";
-import type { Command, CommandType } from "@aether/core/kernel/command";
+import type { Command, CommandType } from "@aether/core/internal/kernel/command";
 import { packValue } from "./value-codec.ts";
 
 /** 96 bits. Neither the order of the top-level fields matters, nor which name of a renamed command is used. */

@@ -1,5 +1,5 @@
-import { registry } from "@aether/core/registry";
-import { initialise, memberOf } from "@aether/core/testing/rules-bench";
+import { registry } from "@aether/core/internal/registry";
+import { initialise, memberOf } from "@aether/core/internal/testing/rules-bench";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { decodeEntry } from "./entry-codec.ts";
 import { OneMember } from "./testing/one-member.ts";

@@ -4,8 +4,8 @@
  */
 import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import type { DomainEvent, EntryPayload } from "@aether/core/kernel/event";
-import { registry } from "@aether/core/registry";
+import type { DomainEvent, EntryPayload } from "@aether/core/internal/kernel/event";
+import { registry } from "@aether/core/internal/registry";
 import { describe, expect, it } from "vitest";
 import { decodeCurrent, decodeEntry, encodeEntry } from "./entry-codec.ts";
 import { goldenSamples } from "./testing/golden-samples.ts";

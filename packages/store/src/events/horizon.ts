@@ -1,5 +1,5 @@
 /** Keeps the log from growing for ever: a snapshot every so many entries, then the log, history and digests behind it go. */
-import type { Index, LogView, SnapshotStore } from "@aether/raft/types";
+import type { Index, LogView, SnapshotStore } from "@aether/raft/internal/types";
 import type { ConsensusPort, EventStoreOptions } from "../types.ts";
 import type { StateDisk } from "./state-disk.ts";
 

@@ -1,8 +1,8 @@
 /** Own entries on their way to commit, and who waits for them. Every caller is told exactly once. */
-import { reject } from "@aether/core/kernel/command";
-import type { DomainEvent, RequestId } from "@aether/core/kernel/event";
-import { invariant } from "@aether/raft/errors";
-import type { Index, NodeId, Term } from "@aether/raft/types";
+import { reject } from "@aether/core/internal/kernel/command";
+import type { DomainEvent, RequestId } from "@aether/core/internal/kernel/event";
+import { invariant } from "@aether/raft/internal/errors";
+import type { Index, NodeId, Term } from "@aether/raft/internal/types";
 import type { Answer } from "../types.ts";
 
 export interface Pending {

@@ -1,12 +1,12 @@
 /** Indexes and due times of every kind of world, against a full scan. */
-import type { CommandType } from "@aether/core/kernel/command";
-import type { DomainEvent } from "@aether/core/kernel/event";
-import type { Noun } from "@aether/core/kernel/noun";
-import { makePlainWorld } from "@aether/core/kernel/plain-world";
-import { makeRegistry } from "@aether/core/kernel/registry";
-import type { World } from "@aether/core/kernel/world";
-import { PlannedWorld } from "@aether/core/restoration/planned-world";
-import { ScanComparison } from "@aether/core/testing/full-scan";
+import type { CommandType } from "@aether/core/internal/kernel/command";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import type { Noun } from "@aether/core/internal/kernel/noun";
+import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makeRegistry } from "@aether/core/internal/kernel/registry";
+import type { World } from "@aether/core/internal/kernel/world";
+import { PlannedWorld } from "@aether/core/internal/restoration/planned-world";
+import { ScanComparison } from "@aether/core/internal/testing/full-scan";
 import * as fc from "fast-check";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { ScratchWorld } from "../backup/scratch-world.ts";

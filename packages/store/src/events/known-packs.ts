@@ -2,7 +2,7 @@
  * What a reader of packs has to meet on disk. A seal proves that a pack is what was once written in its place; that none is missing,
  * and none is an older one, only the list in memory tells.
  */
-import type { Index } from "@aether/raft/types";
+import type { Index } from "@aether/raft/internal/types";
 import type { Packed } from "./pack-list.ts";
 import { Damaged, sealOf } from "./value-codec.ts";
 

@@ -1,9 +1,9 @@
 /** The log as readers see it: recorded entries and audit ranges, in bounded pages that let others run in between. */
-import type { DomainEvent, Identity, RecordedEntry } from "@aether/core/kernel/event";
-import type { Registry } from "@aether/core/kernel/registry";
-import { decodeConfigChange } from "@aether/raft/core/config-change";
-import { Kind } from "@aether/raft/types";
-import type { ConfigChange, Entry, Index, LogView } from "@aether/raft/types";
+import type { DomainEvent, Identity, RecordedEntry } from "@aether/core/internal/kernel/event";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import { decodeConfigChange } from "@aether/raft/internal/core/config-change";
+import { Kind } from "@aether/raft/internal/types";
+import type { ConfigChange, Entry, Index, LogView } from "@aether/raft/internal/types";
 import type { Turns } from "../turns.ts";
 import type { AuditRange, Compacted, EntriesPage } from "../types.ts";
 import type { AppliedState } from "./applied-state.ts";

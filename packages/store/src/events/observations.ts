@@ -3,9 +3,9 @@
  * for the entries they were decided on and for a read barrier asked after the decision, so that a leader that was
  * deposed without knowing it tells nobody of a state that is past. One barrier serves all that gathered meanwhile.
  */
-import { reject } from "@aether/core/kernel/command";
-import type { Rejection } from "@aether/core/kernel/command";
-import type { Index, NodeId } from "@aether/raft/types";
+import { reject } from "@aether/core/internal/kernel/command";
+import type { Rejection } from "@aether/core/internal/kernel/command";
+import type { Index, NodeId } from "@aether/raft/internal/types";
 import type { Answer, ConsensusPort } from "../types.ts";
 
 interface Observation {

@@ -3,9 +3,9 @@
  * it, empty or damaged. What is missing after that comes from the log: the driver applies it again from `applied` on.
  */
 import { rename, rm } from "node:fs/promises";
-import type { DomainEvent } from "@aether/core/kernel/event";
-import type { Registry } from "@aether/core/kernel/registry";
-import type { EntryId, LogView, SnapMeta, SnapshotStore } from "@aether/raft/types";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import type { EntryId, LogView, SnapMeta, SnapshotStore } from "@aether/raft/internal/types";
 import { isEnvironment } from "../log/folder.ts";
 import { noPace } from "../pace.ts";
 import { readRows } from "../snapshots.ts";

@@ -1,6 +1,6 @@
 /** The leader's rows ahead of commit: what its own entries in flight will make of the applied rows. */
-import { IndexLayer } from "@aether/core/kernel/index-layer";
-import { tableName, type Due, type Stored, type Sums, type Table, type World } from "@aether/core/kernel/world";
+import { IndexLayer } from "@aether/core/internal/kernel/index-layer";
+import { tableName, type Due, type Stored, type Sums, type Table, type World } from "@aether/core/internal/kernel/world";
 
 interface Ahead {
   readonly stored: Stored | undefined;

@@ -2,7 +2,7 @@
  * Where packs lie on disk: for each its first number and its CRC. Packs of a kind follow each other, so a pack holds nothing from
  * the next one's first number on: what may go is known without reading any.
  */
-import { invariant } from "@aether/raft/errors";
+import { invariant } from "@aether/raft/internal/errors";
 
 export interface Packed {
   readonly first: number;

@@ -1,6 +1,6 @@
 /** Whatever is asked in whatever order: replay, restart, snapshot and being ahead of commit change nothing. */
 import * as fc from "fast-check";
-import type { Command } from "@aether/core/kernel/command";
+import type { Command } from "@aether/core/internal/kernel/command";
 import { describe, expect, it } from "vitest";
 import type { Answer } from "../types.ts";
 import { OneMember, operator, picture } from "./testing/one-member.ts";

@@ -1,5 +1,5 @@
-import { encodeConfigChange } from "@aether/raft/core/config-change";
-import { Kind } from "@aether/raft/types";
+import { encodeConfigChange } from "@aether/raft/internal/core/config-change";
+import { Kind } from "@aether/raft/internal/types";
 import { afterEach, describe, expect, it } from "vitest";
 import type { AuditRange, Compacted, EntriesPage } from "../types.ts";
 import { chainGenesis, chainNext } from "./audit-chain.ts";

@@ -5,7 +5,7 @@
  *
  * A cell is named by a 32-bit number: its page's, and its place in it.
  */
-import { invariant } from "@aether/raft/errors";
+import { invariant } from "@aether/raft/internal/errors";
 
 const placeBits = 12;
 const cellsMax = 2 ** placeBits;

@@ -4,8 +4,8 @@
  * The table is a hash table. Its ids are sorted when somebody first asks, and all listings share that order until many things have come
  * or gone. A listing copies on write: it keeps the old row of whatever changes ahead of its cursor.
  */
-import { byText, sortSteps } from "@aether/core/kernel/sort-steps";
-import type { Stored } from "@aether/core/kernel/world";
+import { byText, sortSteps } from "@aether/core/internal/kernel/sort-steps";
+import type { Stored } from "@aether/core/internal/kernel/world";
 import type { Turns } from "../turns.ts";
 import type { IdRange, Listing } from "../types.ts";
 import type { RowTable } from "./row-table.ts";

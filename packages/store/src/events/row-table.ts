@@ -7,7 +7,7 @@
  * of row, the id, the row as encodeRow made it), and the row once there was a flush: until then it has no bytes.
  */
 import { randomInt } from "node:crypto";
-import type { Stored } from "@aether/core/kernel/world";
+import type { Stored } from "@aether/core/internal/kernel/world";
 import { readPacked } from "./entry-reader.ts";
 import { offsetOf, RowCells } from "./row-cells.ts";
 import { packView, utf8Slice } from "./value-codec.ts";

@@ -1,6 +1,6 @@
-import type { DomainEvent } from "@aether/core/kernel/event";
-import type { Noun } from "@aether/core/kernel/noun";
-import type { Stored } from "@aether/core/kernel/world";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import type { Noun } from "@aether/core/internal/kernel/noun";
+import type { Stored } from "@aether/core/internal/kernel/world";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Turns } from "../turns.ts";

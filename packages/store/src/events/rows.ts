@@ -3,12 +3,12 @@
  * that is brought up to date only when someone asks.
  */
 import { hash } from "node:crypto";
-import type { DomainEvent, EventContext } from "@aether/core/kernel/event";
-import { IndexedWorld } from "@aether/core/kernel/indexed-world";
-import type { Noun } from "@aether/core/kernel/noun";
-import { RowIndexes } from "@aether/core/kernel/row-indexes";
-import { tableName, type Stored, type Table } from "@aether/core/kernel/world";
-import { invariant } from "@aether/raft/errors";
+import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/event";
+import { IndexedWorld } from "@aether/core/internal/kernel/indexed-world";
+import type { Noun } from "@aether/core/internal/kernel/noun";
+import { RowIndexes } from "@aether/core/internal/kernel/row-indexes";
+import { tableName, type Stored, type Table } from "@aether/core/internal/kernel/world";
+import { invariant } from "@aether/raft/internal/errors";
 import { RowCells } from "./row-cells.ts";
 import { RowListings } from "./row-listings.ts";
 import { Flag, RowTable } from "./row-table.ts";

@@ -7,7 +7,7 @@
  * `window` of them gives the same memory as having lived through all of them, and why the disk needs no deletions but
  * of what fell out of the window.
  */
-import { invariant } from "@aether/raft/errors";
+import { invariant } from "@aether/raft/internal/errors";
 import { packAnswers, readAnswers } from "./answer-pack.ts";
 import { AnswerTable, Client } from "./answer-table.ts";
 import type { RequestText } from "./answer-table.ts";

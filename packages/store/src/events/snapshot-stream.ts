@@ -4,11 +4,11 @@
  *
  * First record: `h` + the head. Then any number of `p` + pairs (u32 key length, key, u32 value length, value). Last: `e` + count of pairs.
  */
-import type { DomainEvent } from "@aether/core/kernel/event";
-import { failpoints } from "@aether/core/kernel/failpoint";
-import type { Registry } from "@aether/core/kernel/registry";
-import { invariant } from "@aether/raft/errors";
-import type { SnapMeta } from "@aether/raft/types";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import { invariant } from "@aether/raft/internal/errors";
+import type { SnapMeta } from "@aether/raft/internal/types";
 import type { Pace } from "../pace.ts";
 import type { AppliedState } from "./applied-state.ts";
 import { bareKey, generationMax, generationRange, kindRange, metaKey, withGeneration } from "./state-db.ts";

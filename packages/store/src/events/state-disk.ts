@@ -5,8 +5,8 @@
  * A flush covers one moment, but does its work in steps between which commands and messages get their turn: what is of the
  * moment is taken in one go (which rows changed and what they are, all immutable), and turned into bytes afterwards.
  */
-import { failpoints } from "@aether/core/kernel/failpoint";
-import type { EntryId, Index } from "@aether/raft/types";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import type { EntryId, Index } from "@aether/raft/internal/types";
 import type { StoreTiming } from "../types.ts";
 import type { AppliedState } from "./applied-state.ts";
 import { digestBytes } from "./audit-chain.ts";

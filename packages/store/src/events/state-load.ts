@@ -1,6 +1,6 @@
 /** Reads a state back: from its own folder, or from another member's snapshot. Every byte is checked on the way in. */
-import type { DomainEvent } from "@aether/core/kernel/event";
-import type { Registry } from "@aether/core/kernel/registry";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import type { Registry } from "@aether/core/internal/kernel/registry";
 import { AppliedState } from "./applied-state.ts";
 import { AuditTrail } from "./audit-chain.ts";
 import { Rows } from "./rows.ts";

@@ -1,5 +1,5 @@
 /** What the state folder says of itself: one sealed record that rides every flush and so is always of one piece with the rows. */
-import type { EntryId, Membership } from "@aether/raft/types";
+import type { EntryId, Membership } from "@aether/raft/internal/types";
 import type { StateDigest } from "../types.ts";
 import type { AppliedState } from "./applied-state.ts";
 import type { RowSums } from "./rows.ts";

@@ -1,5 +1,5 @@
 /** Numbers and bytes packed end to end: safe integers as LEB128 varints, everything else with its length before it. */
-import { invariant } from "@aether/raft/errors";
+import { invariant } from "@aether/raft/internal/errors";
 
 /** Grows as it is written, and is used again and again: {@link copy} gives what was written since {@link clear}. */
 export class ByteWriter {

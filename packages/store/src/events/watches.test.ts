@@ -1,4 +1,4 @@
-import type { RecordedEntry } from "@aether/core/kernel/event";
+import type { RecordedEntry } from "@aether/core/internal/kernel/event";
 import { afterEach, describe, expect, it } from "vitest";
 import type { Compacted, EntriesPage, Watch, WatchOptions } from "../types.ts";
 import { OneMember, carry } from "./testing/one-member.ts";

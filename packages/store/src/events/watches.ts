@@ -2,9 +2,9 @@
  * Watches: whole entries in log order, each once, from any index still held. A watch that keeps up is handed entries as
  * they are applied; one that is behind, or was paused, reads on from the log. Nothing is buffered for anybody.
  */
-import type { RecordedEntry } from "@aether/core/kernel/event";
-import type { Registry } from "@aether/core/kernel/registry";
-import type { Index } from "@aether/raft/types";
+import type { RecordedEntry } from "@aether/core/internal/kernel/event";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import type { Index } from "@aether/raft/internal/types";
 import type { StoreTiming, Watch, WatchOptions } from "../types.ts";
 import { nounOf } from "./applied-state.ts";
 import type { LogReader } from "./log-reader.ts";

@@ -2,7 +2,7 @@
  * Repositories elsewhere: a folder that this machine reaches, or a git server over HTTPS. The server's protocol is spoken here and not by
  * isomorphic-git, which holds whole packs in memory, blocks while it makes and reads them, and follows redirects with the credentials.
  */
-import type { Environment } from "@aether/cloud/http/outbound";
+import type { Environment } from "@aether/cloud/internal/http/outbound";
 import { isAbsolute } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";

@@ -1,7 +1,7 @@
 /** Requests to a git server over HTTPS: with credentials that are shown to nobody else, and a limit on every wait. */
 import type { IncomingMessage } from "node:http";
 import type { Readable } from "node:stream";
-import { type Environment, open } from "@aether/cloud/http/outbound";
+import { type Environment, open } from "@aether/cloud/internal/http/outbound";
 import { type Redacted, value as reveal } from "effect/Redacted";
 import { type Advertisement, readAdvertisement } from "./pkt-line.ts";
 import { Refused, Unreachable, Untrusted } from "./remote-faults.ts";

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { describe, expect, it } from "vitest";
-import type { Entry } from "@aether/raft/types";
+import type { Entry } from "@aether/raft/internal/types";
 import { blockEnd, blockPayloadMax, chainWithin, decodeEntries, encodeBlock, readHead } from "./block.ts";
 import { blockKey, blockOf } from "./keys.ts";
 import { entriesAfter } from "./testing/batches.ts";

@@ -4,7 +4,7 @@
  * the log is cut into blocks. A block's head states that value before and after it.
  */
 import { crc32 } from "node:zlib";
-import { type Entry, type EntryId, type Index, Kind, type Term } from "@aether/raft/types";
+import { type Entry, type EntryId, type Index, Kind, type Term } from "@aether/raft/internal/types";
 import { asBuffer, putInteger, takeInteger } from "./bytes.ts";
 
 /** Payload at which a block is closed; a single larger entry has a block of its own. */

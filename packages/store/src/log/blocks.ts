@@ -1,4 +1,4 @@
-import type { Entry, EntryId, Index, LogView, Term } from "@aether/raft/types";
+import type { Entry, EntryId, Index, LogView, Term } from "@aether/raft/internal/types";
 import { type Block, chainWithin, decodeEntries, encodeBlock, readHead } from "./block.ts";
 import { LogDamaged } from "./errors.ts";
 import { blockKey, type Floor } from "./keys.ts";

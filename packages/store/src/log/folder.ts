@@ -2,7 +2,7 @@
 import { mkdir, open, readdir, readFile, rename, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { failpoints } from "@aether/core/kernel/failpoint";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import { type FolderIdentity, formatVersion } from "./keys.ts";
 
 export const logFolder = (dir: string): string => join(dir, "log");

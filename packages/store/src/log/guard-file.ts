@@ -1,5 +1,5 @@
 import { type FileHandle, open } from "node:fs/promises";
-import { failpoints } from "@aether/core/kernel/failpoint";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import { type GuardFile, guardSlotBytes } from "./ports.ts";
 
 /** Opens the guard file of a formatted folder. Rejects when it is not there. */

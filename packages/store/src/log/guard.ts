@@ -4,7 +4,7 @@
  * log (the log's batch is synced first), so a log that is behind its guard has lost something it had promised.
  */
 import { crc32 } from "node:zlib";
-import type { EntryId, Index, NodeId, Term } from "@aether/raft/types";
+import type { EntryId, Index, NodeId, Term } from "@aether/raft/internal/types";
 import { asBuffer, putInteger, seal, takeInteger, unseal } from "./bytes.ts";
 import type { FolderIdentity } from "./keys.ts";
 import { type GuardFile, guardSlotBytes, type LogClock } from "./ports.ts";

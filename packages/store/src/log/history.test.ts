@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { AppendBatch, EntryId, HardState, LogStorage } from "@aether/raft/types";
+import type { AppendBatch, EntryId, HardState, LogStorage } from "@aether/raft/internal/types";
 import { noSnapshot } from "./keys.ts";
 import { startLog } from "./start.ts";
 import { batchOf, entriesAfter, hardState, shown } from "./testing/batches.ts";

@@ -2,7 +2,7 @@ import { cp, mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { LogStorage, SnapMeta, SnapshotStore } from "@aether/raft/types";
+import type { LogStorage, SnapMeta, SnapshotStore } from "@aether/raft/internal/types";
 import { openSnapshots, readRows } from "../snapshots.ts";
 import { openGuardFile } from "./guard-file.ts";
 import type { FolderIdentity } from "./keys.ts";

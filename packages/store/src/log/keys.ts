@@ -2,7 +2,7 @@
  * Keys and small values of the log's database. `00 <letter>` for the four records about the log, `01 <first index>`
  * for blocks. Each small value carries its own CRC, because LevelDB verifies none on read.
  */
-import type { EntryId, HardState, Index, Membership, SnapMeta } from "@aether/raft/types";
+import type { EntryId, HardState, Index, Membership, SnapMeta } from "@aether/raft/internal/types";
 import { asBuffer, putInteger, seal, takeInteger, unseal } from "./bytes.ts";
 
 /** Whom a data folder was formatted for. `clusterId` is 32 hex digits. */

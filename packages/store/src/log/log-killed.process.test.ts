@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { LogStorage } from "@aether/raft/types";
+import type { LogStorage } from "@aether/raft/internal/types";
 import { formatLog, openLog } from "./open.ts";
 import { shown } from "./testing/batches.ts";
 import { appenderIdentity as identity } from "./testing/appender.ts";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import type { LogStorage, OpenVerdict } from "@aether/raft/types";
+import type { LogStorage, OpenVerdict } from "@aether/raft/internal/types";
 import { FolderBusy } from "./errors.ts";
 import { inspectFolder, isEnvironment, retireFolder } from "./folder.ts";
 import { type FolderIdentity, noSnapshot } from "./keys.ts";

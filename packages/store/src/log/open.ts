@@ -1,7 +1,7 @@
 /** The log of a member's data folder: formatting it once, and opening it with a verdict ever after. */
 import { mkdir, readdir } from "node:fs/promises";
-import { failpoints } from "@aether/core/kernel/failpoint";
-import type { NodeId } from "@aether/raft/types";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import type { NodeId } from "@aether/raft/internal/types";
 import { FolderBusy } from "./errors.ts";
 import {
   exists,

@@ -1,5 +1,5 @@
-import { Broken, invariant } from "@aether/raft/errors";
-import type { AppendBatch, Entry, EntryId, HardState, Index, LogView, SnapMeta } from "@aether/raft/types";
+import { Broken, invariant } from "@aether/raft/internal/errors";
+import type { AppendBatch, Entry, EntryId, HardState, Index, LogView, SnapMeta } from "@aether/raft/internal/types";
 
 /** What a group of batches comes to when it is written at once. */
 export interface Plan {

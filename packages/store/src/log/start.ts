@@ -2,8 +2,8 @@
  * From bytes to a verdict: everything a folder's log holds is checked once, and only a log that is whole becomes a
  * storage. Works on ports, so the simulator and the product share it.
  */
-import { encodeConfigChange } from "@aether/raft/core/config-change";
-import { type Entry, type Index, Kind, type LogStorage, type NodeId, type OpenVerdict } from "@aether/raft/types";
+import { encodeConfigChange } from "@aether/raft/internal/core/config-change";
+import { type Entry, type Index, Kind, type LogStorage, type NodeId, type OpenVerdict } from "@aether/raft/internal/types";
 import { encodeBlock } from "./block.ts";
 import { encodeGuard, type Guard, guardOwner, type GuardPace, GuardWriter, readGuard, type Slot } from "./guard.ts";
 import {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { Broken } from "@aether/raft/errors";
-import type { AppendBatch, EntryId, LogStorage } from "@aether/raft/types";
+import { Broken } from "@aether/raft/internal/errors";
+import type { AppendBatch, EntryId, LogStorage } from "@aether/raft/internal/types";
 import { LogFailed } from "./errors.ts";
 import { blockOf, noSnapshot } from "./keys.ts";
 import { startLog } from "./start.ts";

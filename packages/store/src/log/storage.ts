@@ -7,8 +7,18 @@
  * shows what is not durable, and never what is about to change on disk. The log copies the entries' bytes: the caller's
  * buffers are its own again when append() resolves.
  */
-import { failpoints } from "@aether/core/kernel/failpoint";
-import type { AppendBatch, Entry, EntryId, HardState, Index, LogStats, LogStorage, LogView, SnapMeta } from "@aether/raft/types";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import type {
+  AppendBatch,
+  Entry,
+  EntryId,
+  HardState,
+  Index,
+  LogStats,
+  LogStorage,
+  LogView,
+  SnapMeta,
+} from "@aether/raft/internal/types";
 import { type Block, blockEnd, encodeBlock } from "./block.ts";
 import type { Blocks } from "./blocks.ts";
 import { LogFailed } from "./errors.ts";

@@ -1,5 +1,5 @@
-import { invariant } from "@aether/raft/errors";
-import type { Index, Term } from "@aether/raft/types";
+import { invariant } from "@aether/raft/internal/errors";
+import type { Index, Term } from "@aether/raft/internal/types";
 
 /**
  * The term of every index in memory, as runs: terms change at elections only, so a log of any length has few of them.

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from "vitest";
-import type { LogStorage, OpenVerdict } from "@aether/raft/types";
+import type { LogStorage, OpenVerdict } from "@aether/raft/internal/types";
 import { blockKey, floorKey, formatKey, hardKey, snapKey } from "./keys.ts";
 import { startLog } from "./start.ts";
 import { batchOf, entriesAfter, hardState, shown } from "./testing/batches.ts";

@@ -2,7 +2,7 @@
  * Reads a whole log database once, in key order, and checks everything that can be checked: own CRCs, the chain,
  * contiguity, terms, and that the hard state ends where the entries end.
  */
-import type { EntryId, HardState, Index, OpenVerdict, SnapMeta } from "@aether/raft/types";
+import type { EntryId, HardState, Index, OpenVerdict, SnapMeta } from "@aether/raft/internal/types";
 import { type Block, chainWithin, decodeEntries, readHead } from "./block.ts";
 import { Blocks } from "./blocks.ts";
 import type { LogDamaged } from "./errors.ts";

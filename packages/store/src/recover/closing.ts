@@ -1,6 +1,6 @@
 /** The entries that end an old cluster's log and begin the one that goes on from it. */
-import { applyConfigChange, encodeConfigChange } from "@aether/raft/core/config-change";
-import { invariant } from "@aether/raft/errors";
+import { applyConfigChange, encodeConfigChange } from "@aether/raft/internal/core/config-change";
+import { invariant } from "@aether/raft/internal/errors";
 import {
   type Change,
   type ConfigChange,
@@ -10,7 +10,7 @@ import {
   type Membership,
   type NodeId,
   type Term,
-} from "@aether/raft/types";
+} from "@aether/raft/internal/types";
 
 const none = new Uint8Array(0);
 const leaving: ConfigChange = { changes: [], transition: "auto", leave: true, context: none };

@@ -1,5 +1,5 @@
 /** A log is given to another member: its entries stay, and whose it is changes. */
-import { invariant } from "@aether/raft/errors";
+import { invariant } from "@aether/raft/internal/errors";
 import { encodeGuard, guardOwner } from "../log/guard.ts";
 import { decodeHard, encodeFormat, type FolderIdentity, formatKey, hardKey } from "../log/keys.ts";
 import { guardSlotBytes } from "../log/ports.ts";

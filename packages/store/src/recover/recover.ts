@@ -3,15 +3,15 @@
  * member of a new cluster: the log keeps every entry that it held, committed or not, and goes on after them. The rules and their
  * reasons: docs/internals/recovery.md.
  */
-import { decideRecover, freshMember } from "@aether/core/cluster-rules/recover";
-import { isRejection } from "@aether/core/kernel/command";
-import { theCluster } from "@aether/core/cluster/state";
-import type { Identity } from "@aether/core/kernel/event";
-import type { Registry } from "@aether/core/kernel/registry";
-import { applyConfigChange, decodeConfigChange } from "@aether/raft/core/config-change";
-import { allMembers } from "@aether/core/node/state";
-import { logSlice } from "@aether/raft/core/slice";
-import { invariant } from "@aether/raft/errors";
+import { decideRecover, freshMember } from "@aether/core/internal/cluster-rules/recover";
+import { isRejection } from "@aether/core/internal/kernel/command";
+import { theCluster } from "@aether/core/internal/cluster/state";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import { applyConfigChange, decodeConfigChange } from "@aether/raft/internal/core/config-change";
+import { allMembers } from "@aether/core/internal/node/state";
+import { logSlice } from "@aether/raft/internal/core/slice";
+import { invariant } from "@aether/raft/internal/errors";
 import {
   type Boot,
   type Index,
@@ -22,7 +22,7 @@ import {
   type OpenVerdict,
   type SnapshotStore,
   type Term,
-} from "@aether/raft/types";
+} from "@aether/raft/internal/types";
 import { encodeEntry } from "../events/entry-codec.ts";
 import { type OpenedState, openStateOn, type StateFolders, StateLost } from "../events/open.ts";
 import { snapshotRecords } from "../events/snapshot-stream.ts";

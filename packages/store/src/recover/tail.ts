@@ -1,5 +1,5 @@
 /** What a log holds beyond what it knows to be committed, in words for people. */
-import { Kind, type Entry, type Index, type LogView } from "@aether/raft/types";
+import { Kind, type Entry, type Index, type LogView } from "@aether/raft/internal/types";
 import { decodeEntry } from "../events/entry-codec.ts";
 
 export interface TailEntry {

@@ -1,11 +1,11 @@
 /** A box that boots the image, speaks the install protocol with the cluster, and then waits for a person. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { apiPaths } from "@aether/core/api/client-paths";
-import { anInventory } from "@aether/core/hardware/testing/inventories";
-import { makeToken } from "@aether/node/agent/keys";
-import { bootFakeInstaller } from "@aether/node/installs/testing/fake-installer";
-import { workerClass } from "@aether/node/installs/testing/worker-fleet";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { anInventory } from "@aether/core/internal/hardware/testing/inventories";
+import { makeToken } from "@aether/node/internal/agent/keys";
+import { bootFakeInstaller } from "@aether/node/internal/installs/testing/fake-installer";
+import { workerClass } from "@aether/node/internal/installs/testing/worker-fleet";
 import { connectContext } from "../../context/connection.ts";
 import { chooseContext, readContexts } from "../../context/contexts.ts";
 import { readCredentials } from "../../context/credentials.ts";

@@ -1,5 +1,5 @@
 /** What a node's lasting addresses lead to. A relay outlives upgrades, so later releases must keep to this shape. */
-import type { HostPort } from "@aether/core/kernel/address";
+import type { HostPort } from "@aether/core/internal/kernel/address";
 
 /** A release with its share, and at least one instance. */
 export interface Side {

@@ -1,5 +1,5 @@
 import { createServer } from "node:net";
-import { addressText } from "@aether/core/kernel/address";
+import { addressText } from "@aether/core/internal/kernel/address";
 
 const causes: Readonly<Record<string, string>> = {
   EADDRINUSE: "another program has that port",

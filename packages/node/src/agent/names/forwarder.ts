@@ -3,7 +3,7 @@ import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { on, once } from "node:events";
 import { connect, isIPv6 } from "node:net";
-import { addressText, type HostPort } from "@aether/core/kernel/address";
+import { addressText, type HostPort } from "@aether/core/internal/kernel/address";
 import { emptyAnswer, type Query } from "./respond.ts";
 import { flags, framed, headerBytes, messagesOf, rcodes, words } from "./wire.ts";
 

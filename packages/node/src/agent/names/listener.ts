@@ -2,7 +2,7 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
-import type { HostPort } from "@aether/core/kernel/address";
+import type { HostPort } from "@aether/core/internal/kernel/address";
 import type { Forwarder } from "./forwarder.ts";
 import { respond, type Transport } from "./respond.ts";
 import { framed, messagesOf } from "./wire.ts";

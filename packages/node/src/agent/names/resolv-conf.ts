@@ -1,6 +1,6 @@
 /** The node's own resolvers, and the files that point a workload to the agent's: resolv.conf(5), nsswitch.conf(5). */
 import { isIP } from "node:net";
-import { isLoopback, parseAddress, type HostPort } from "@aether/core/kernel/address";
+import { isLoopback, parseAddress, type HostPort } from "@aether/core/internal/kernel/address";
 
 export const dnsPort = 53;
 /** As many as glibc and musl use. */

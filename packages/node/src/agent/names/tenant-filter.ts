@@ -2,8 +2,8 @@
  * Keeps tenants' processes and QEMU machines from the resolvers and lasting addresses of others. All agents of a computer share
  * one table, which stays until the next boot: it refuses every such address to tenants' groups, and each agent lists what is theirs.
  */
-import { parseAddress } from "@aether/core/kernel/address";
-import { unprivilegedDnsPort } from "@aether/core/workload-spec/needs";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { unprivilegedDnsPort } from "@aether/core/internal/workload-spec/needs";
 import { isConfined, tenantUids } from "../runtime/confinement.ts";
 import type { Task } from "../runtime/runtime.ts";
 import { obstacleOf, runTool } from "../runtime/tool.ts";

@@ -5,10 +5,10 @@ import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Horizon } from "@aether/core/agent-protocol/frames";
-import { parseAddress } from "@aether/core/kernel/address";
-import { dynamicPorts, portKey } from "@aether/core/workload-spec/needs";
-import type { Template } from "@aether/core/workload-spec/spec";
+import type { Horizon } from "@aether/core/internal/agent-protocol/frames";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { dynamicPorts, portKey } from "@aether/core/internal/workload-spec/needs";
+import type { Template } from "@aether/core/internal/workload-spec/spec";
 import type { Task } from "../runtime/runtime.ts";
 import type { PortHolds, PortUser } from "./port-holds.ts";
 

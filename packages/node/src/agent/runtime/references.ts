@@ -1,6 +1,12 @@
 /** The values of `${ports:…}`, `${volumes:…}`, `${instance:…}` and `${services:…}`, as the instance sees them. */
 import { isIPv6 } from "node:net";
-import { fillInCommand, fillInText, parseReference, resolves, type Reference } from "@aether/core/workload-spec/references";
+import {
+  fillInCommand,
+  fillInText,
+  parseReference,
+  resolves,
+  type Reference,
+} from "@aether/core/internal/workload-spec/references";
 import { homeOf, volumePathOf } from "./account.ts";
 import type { Task } from "./runtime.ts";
 

@@ -1,5 +1,5 @@
 /** One websocket on a stream's way (docs/internals/streams.md). */
-import type { Rejection } from "@aether/core/kernel/command";
+import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { WebSocket } from "ws";
 
 export interface LogPosition {

@@ -2,11 +2,11 @@
 import { EventEmitter, once } from "node:events";
 import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { Epoch } from "@aether/core/kernel/view";
-import { faultCharsMax, snapshotNamePattern, snapshotsMax } from "@aether/core/volume-job/limits";
-import type { JobReport, Outcome, Progress } from "@aether/core/volume-job/shapes";
-import type { JobOrder } from "@aether/core/volume-job/view";
-import { isShared, type Storage } from "@aether/core/workload-spec/storage";
+import type { Epoch } from "@aether/core/internal/kernel/view";
+import { faultCharsMax, snapshotNamePattern, snapshotsMax } from "@aether/core/internal/volume-job/limits";
+import type { JobReport, Outcome, Progress } from "@aether/core/internal/volume-job/shapes";
+import type { JobOrder } from "@aether/core/internal/volume-job/view";
+import { isShared, type Storage } from "@aether/core/internal/workload-spec/storage";
 import type { AgentFolder } from "../folder.ts";
 import type { AgentPorts } from "../ports.ts";
 import { locateVolume } from "../resources/volumes.ts";

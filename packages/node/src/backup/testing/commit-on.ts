@@ -1,6 +1,6 @@
-import { commitOf, treeOf } from "@aether/store/git/object";
+import { commitOf, treeOf } from "@aether/store/internal/git/object";
 import type { RepositoryHome } from "../repository-home.ts";
-import { QuickPack } from "@aether/store/git/testing/quick-pack";
+import { QuickPack } from "@aether/store/internal/git/testing/quick-pack";
 
 /** One commit of one file, in a pack of its own, on top of what is there. */
 export async function commitOn(home: RepositoryHome, text: string): Promise<string> {

@@ -1,7 +1,7 @@
 /** Runs one level of a fence on a switch, with a clock that skips every wait. The node is silent, and no guard holds. */
-import type { Command } from "@aether/core/kernel/command";
-import type { Clock } from "@aether/raft/types";
-import type { Answer } from "@aether/store/types";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { Clock } from "@aether/raft/internal/types";
+import type { Answer } from "@aether/store/internal/types";
 import { LevelRun } from "../level-run.ts";
 import type { PowerSwitch } from "../power-switch.ts";
 

@@ -2,20 +2,20 @@
  * A cluster of three in a cloud's fake, its rows decided by the real rules, and leaders' executors over it: any of them may be deposed without
  * knowing it, killed between two requests, or cut off, as `steps` of a test say.
  */
-import { clusterLabels, labelKeys } from "@aether/cloud/labels";
-import type { CloudProvider, Labels, MachineSpec } from "@aether/cloud/provider";
-import { specDigest } from "@aether/cloud/derivation";
-import type { FaultPlan } from "@aether/cloud/testing/http-fake";
-import type { VirtualClock } from "@aether/cloud/testing/virtual-clock";
-import type { FleetSettings } from "@aether/core/fleet/plan";
-import { atLevel } from "@aether/core/fleet/testing/modelled-cloud";
-import type { InstanceRow } from "@aether/core/instance/state";
-import { isRejection, reject, type Command } from "@aether/core/kernel/command";
-import { makePlainWorld, type PlainWorld } from "@aether/core/kernel/plain-world";
-import type { NodeRow } from "@aether/core/node/state";
-import { registry } from "@aether/core/registry";
-import { memberOf, operator } from "@aether/core/testing/rules-bench";
-import type { Answer } from "@aether/store/types";
+import { clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
+import type { CloudProvider, Labels, MachineSpec } from "@aether/cloud/internal/provider";
+import { specDigest } from "@aether/cloud/internal/derivation";
+import type { FaultPlan } from "@aether/cloud/internal/testing/http-fake";
+import type { VirtualClock } from "@aether/cloud/internal/testing/virtual-clock";
+import type { FleetSettings } from "@aether/core/internal/fleet/plan";
+import { atLevel } from "@aether/core/internal/fleet/testing/modelled-cloud";
+import type { InstanceRow } from "@aether/core/internal/instance/state";
+import { isRejection, reject, type Command } from "@aether/core/internal/kernel/command";
+import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/plain-world";
+import type { NodeRow } from "@aether/core/internal/node/state";
+import { registry } from "@aether/core/internal/registry";
+import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
+import type { Answer } from "@aether/store/internal/types";
 import { make as redact } from "effect/Redacted";
 import { makeLog, type Log } from "../../process/log.ts";
 import type { Joins } from "../../enrolment/joins.ts";

@@ -1,9 +1,9 @@
 /** Fakes of vendors as the fleet's tests see them, and what these tests do again and again. */
-import type { CloudProvider, Labels, MachineSpec } from "@aether/cloud/provider";
-import { makeAwsWorld } from "@aether/cloud/testing/aws/world";
-import { azureMachine, makeAzureWorld } from "@aether/cloud/testing/azure/world";
-import { machine as gcpMachine, makeGcpWorld, zones as gcpZones } from "@aether/cloud/testing/gcp/world";
-import { makeHetznerWorld } from "@aether/cloud/testing/hetzner/world";
+import type { CloudProvider, Labels, MachineSpec } from "@aether/cloud/internal/provider";
+import { makeAwsWorld } from "@aether/cloud/internal/testing/aws/world";
+import { azureMachine, makeAzureWorld } from "@aether/cloud/internal/testing/azure/world";
+import { machine as gcpMachine, makeGcpWorld, zones as gcpZones } from "@aether/cloud/internal/testing/gcp/world";
+import { makeHetznerWorld } from "@aether/cloud/internal/testing/hetzner/world";
 import { make as redact } from "effect/Redacted";
 import { expect } from "vitest";
 import { makeJoins, type Joins } from "../../enrolment/joins.ts";

@@ -1,17 +1,17 @@
 /** The data folder of member 2 of a cluster of three, as its daemon left it: written by the test, entry by entry, through the real parts. */
 import { join } from "node:path";
-import { type Command, isRejection } from "@aether/core/kernel/command";
-import type { Identity } from "@aether/core/kernel/event";
-import { registry } from "@aether/core/registry";
-import { clusterId, initialise, memberOf, operator, RulesBench } from "@aether/core/testing/rules-bench";
-import { applyConfigChange, decodeConfigChange, encodeConfigChange } from "@aether/raft/core/config-change";
-import { logSlice } from "@aether/raft/core/slice";
-import { type ConfigChange, type Entry, Kind, type LogStorage, type Membership } from "@aether/raft/types";
-import { encodeEntry } from "@aether/store/events/entry-codec";
-import { openEventStore } from "@aether/store/events/open";
-import { formatLog, openLog } from "@aether/store/log/open";
-import { openSnapshots } from "@aether/store/snapshots";
-import type { EventStore } from "@aether/store/types";
+import { type Command, isRejection } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import { registry } from "@aether/core/internal/registry";
+import { clusterId, initialise, memberOf, operator, RulesBench } from "@aether/core/internal/testing/rules-bench";
+import { applyConfigChange, decodeConfigChange, encodeConfigChange } from "@aether/raft/internal/core/config-change";
+import { logSlice } from "@aether/raft/internal/core/slice";
+import { type ConfigChange, type Entry, Kind, type LogStorage, type Membership } from "@aether/raft/internal/types";
+import { encodeEntry } from "@aether/store/internal/events/entry-codec";
+import { openEventStore } from "@aether/store/internal/events/open";
+import { formatLog, openLog } from "@aether/store/internal/log/open";
+import { openSnapshots } from "@aether/store/internal/snapshots";
+import type { EventStore } from "@aether/store/internal/types";
 
 export const oldMember = 2;
 export const oldIdentity = { clusterId, nodeId: oldMember };

@@ -2,10 +2,10 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { registry } from "@aether/core/registry";
-import { openEventStore } from "@aether/store/events/open";
-import { openLog } from "@aether/store/log/open";
-import { openSnapshots } from "@aether/store/snapshots";
+import { registry } from "@aether/core/internal/registry";
+import { openEventStore } from "@aether/store/internal/events/open";
+import { openLog } from "@aether/store/internal/log/open";
+import { openSnapshots } from "@aether/store/internal/snapshots";
 import { openFolder } from "../../daemon/folder.ts";
 import { openWatermarks } from "../../member/watermarks.ts";
 import { startMember } from "../../member/member.ts";

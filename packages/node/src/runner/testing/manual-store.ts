@@ -1,7 +1,7 @@
-import type { Command } from "@aether/core/kernel/command";
-import type { World } from "@aether/core/kernel/world";
-import type { Role } from "@aether/raft/types";
-import type { Answer, Submission } from "@aether/store/types";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { World } from "@aether/core/internal/kernel/world";
+import type { Role } from "@aether/raft/internal/types";
+import type { Answer, Submission } from "@aether/store/internal/types";
 
 /** What the runner needs of a store, driven by a test. It begins as the leader of term 1. */
 export class ManualStore {

@@ -1,7 +1,7 @@
-import type { Identity } from "@aether/core/kernel/event";
-import { secretController } from "@aether/core/secret/decide";
-import { secretVersion } from "@aether/core/secret-version/secret-version";
-import { memberOf, operator } from "@aether/core/testing/rules-bench";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import { secretController } from "@aether/core/internal/secret/decide";
+import { secretVersion } from "@aether/core/internal/secret-version/secret-version";
+import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import { Market } from "../../auctions/testing/market.ts";
 import { deriveCaKey } from "../../identity/cluster-ca.ts";
 import { seal, sealingKeyOf } from "../seal.ts";

@@ -1,11 +1,11 @@
 /** A noun for tests that is assigned to agents and has receipts, as a workload would. */
 import * as Schema from "effect/Schema";
-import { Stamp } from "@aether/core/agent/events";
-import { reject } from "@aether/core/kernel/command";
-import { defineCommand, defineEvent } from "@aether/core/kernel/define";
-import { defineNoun } from "@aether/core/kernel/noun";
-import { isNewer } from "@aether/core/kernel/view";
-import type { Table } from "@aether/core/kernel/world";
+import { Stamp } from "@aether/core/internal/agent/events";
+import { reject } from "@aether/core/internal/kernel/command";
+import { defineCommand, defineEvent } from "@aether/core/internal/kernel/define";
+import { defineNoun } from "@aether/core/internal/kernel/noun";
+import { isNewer } from "@aether/core/internal/kernel/view";
+import type { Table } from "@aether/core/internal/kernel/world";
 
 export interface JobRow {
   /** Empty while it is assigned to nobody. */

@@ -1,6 +1,6 @@
 /** Real transports behind real TLS servers on 127.0.0.1, and a relay that can cut them, for tests. */
-import type { Envelope, NodeId, SnapMeta } from "@aether/raft/types";
-import { makeMemorySnapshots, type MemorySnapshots } from "@aether/raft/driver/testing/memory-snapshots";
+import type { Envelope, NodeId, SnapMeta } from "@aether/raft/internal/types";
+import { makeMemorySnapshots, type MemorySnapshots } from "@aether/raft/internal/driver/testing/memory-snapshots";
 import { once } from "node:events";
 import { createServer, type Server } from "node:https";
 import { connect, createServer as createTcpServer, type AddressInfo, type Socket } from "node:net";

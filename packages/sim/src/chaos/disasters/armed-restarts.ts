@@ -1,5 +1,5 @@
 /** A node that lives with failpoints armed: whenever it dies of one, it starts again with others. */
-import { eventually, type TestNode } from "@aether/node/testing/cluster-harness";
+import { eventually, type TestNode } from "@aether/node/internal/testing/cluster-harness";
 import type { Stream } from "../../world/stream.ts";
 import type { ChaosCluster } from "../disaster.ts";
 

@@ -1,10 +1,10 @@
 /** Each disaster strikes a real cluster under load once, and leaves it whole. */
 import { existsSync, readdirSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { sameDigests } from "@aether/node/testing/cluster-facts";
-import { eventually } from "@aether/node/testing/cluster-harness";
-import { whyNoSmallDisk } from "@aether/node/testing/small-disk";
-import { startWriteLoad, type WriteLoad } from "@aether/node/testing/write-load";
+import { sameDigests } from "@aether/node/internal/testing/cluster-facts";
+import { eventually } from "@aether/node/internal/testing/cluster-harness";
+import { whyNoSmallDisk } from "@aether/node/internal/testing/small-disk";
+import { startWriteLoad, type WriteLoad } from "@aether/node/internal/testing/write-load";
 import { makeStream } from "../../world/stream.ts";
 import { Daemons } from "../chaos-cluster.ts";
 import type { Disaster } from "../disaster.ts";

@@ -2,7 +2,7 @@
  * A member dies, or is refused a write, in the middle of its durable steps, again and again. Each start is armed with
  * other places; how often one is passed decides the chance that suits it.
  */
-import type { Failpoint } from "@aether/core/kernel/failpoint";
+import type { Failpoint } from "@aether/core/internal/kernel/failpoint";
 import type { Disaster } from "../disaster.ts";
 import { ArmedRestarts } from "./armed-restarts.ts";
 

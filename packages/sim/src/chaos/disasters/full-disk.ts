@@ -5,8 +5,8 @@
 import { readdirSync, statSync } from "node:fs";
 import { cp, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { mountSmallDisk, whyNoSmallDisk, type SmallDisk } from "@aether/node/testing/small-disk";
-import type { TestNode } from "@aether/node/testing/cluster-harness";
+import { mountSmallDisk, whyNoSmallDisk, type SmallDisk } from "@aether/node/internal/testing/small-disk";
+import type { TestNode } from "@aether/node/internal/testing/cluster-harness";
 import type { Stream } from "../../world/stream.ts";
 import type { ChaosCluster, Disaster } from "../disaster.ts";
 

@@ -1,6 +1,6 @@
 /** A machine comes back with an empty disk: it must join under a new member number, by its name alone. */
 import { mkdir, rm } from "node:fs/promises";
-import type { TestNode } from "@aether/node/testing/cluster-harness";
+import type { TestNode } from "@aether/node/internal/testing/cluster-harness";
 import type { Disaster } from "../disaster.ts";
 
 const backMs = 60_000;

@@ -3,8 +3,8 @@
  * more: it must be refused as below its watermark, and rejoin by itself under a new member number.
  */
 import { cp, rename, rm } from "node:fs/promises";
-import { memberFacts } from "@aether/node/testing/cluster-facts";
-import { eventually, type TestNode } from "@aether/node/testing/cluster-harness";
+import { memberFacts } from "@aether/node/internal/testing/cluster-facts";
+import { eventually, type TestNode } from "@aether/node/internal/testing/cluster-harness";
 import type { ChaosCluster, Disaster } from "../disaster.ts";
 
 const backMs = 60_000;

@@ -1,9 +1,9 @@
 /** The links of a local cluster: a proxy from each daemon to each member. */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { agentAddressOf } from "@aether/core/agent-protocol/endpoint";
-import { parseAddress } from "@aether/core/kernel/address";
-import type { Failpoint } from "@aether/core/kernel/failpoint";
+import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import type { Failpoint } from "@aether/core/internal/kernel/failpoint";
 import { makeStream } from "../../world/stream.ts";
 import { LinkProxy, type LinkMode } from "../link-proxy.ts";
 import { memberNames, type Daemon, type LocalCluster } from "./local-cluster.ts";

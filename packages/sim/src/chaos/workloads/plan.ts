@@ -1,5 +1,5 @@
 /** The faults of one round. A seed determines them. */
-import { fenceFailpointPlaces } from "@aether/core/kernel/failpoint";
+import { fenceFailpointPlaces } from "@aether/core/internal/kernel/failpoint";
 import { makeStream } from "../../world/stream.ts";
 
 const cuts = ["drop", "blackhole", "hold"] as const;

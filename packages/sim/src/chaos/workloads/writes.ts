@@ -1,5 +1,5 @@
 /** The file to which all singletons append, and its checker. The kernel orders appends, so no clock is needed. */
-import { compareEpochs, type Epoch } from "@aether/core/kernel/view";
+import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 
 export interface Write {
   readonly workload: string;

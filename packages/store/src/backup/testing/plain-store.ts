@@ -1,6 +1,6 @@
 /** A rules' bench as the store that a writer of backups sees: rows in memory, changed by the commands that are tried on it. */
-import type { RulesBench } from "@aether/core/testing/rules-bench";
-import { registry } from "@aether/core/registry";
+import type { RulesBench } from "@aether/core/internal/testing/rules-bench";
+import { registry } from "@aether/core/internal/registry";
 import type { EventStore, FrozenRow, LogPosition } from "../../types.ts";
 
 export type StoreForBackups = Pick<EventStore, "world" | "applied" | "moment" | "freeze" | "onApplied">;

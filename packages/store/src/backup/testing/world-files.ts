@@ -1,8 +1,8 @@
 /** What a backup's tree should hold, and what git says that it holds. */
 import { execFileSync } from "node:child_process";
-import { filesOf } from "@aether/core/backup/thing-files";
-import type { World } from "@aether/core/kernel/world";
-import { registry } from "@aether/core/registry";
+import { filesOf } from "@aether/core/internal/backup/thing-files";
+import type { World } from "@aether/core/internal/kernel/world";
+import { registry } from "@aether/core/internal/registry";
 import { git } from "./backed-up.ts";
 
 /** Path and text of everything in the world. */

@@ -1,10 +1,10 @@
 /** A tiny noun for the store's own tests: boxes that hold a number. Not registered anywhere else. */
-import { reject } from "@aether/core/kernel/command";
-import type { Command, CommandType, Decide } from "@aether/core/kernel/command";
-import type { DomainEvent } from "@aether/core/kernel/event";
-import type { EventType, Noun } from "@aether/core/kernel/noun";
-import { makeRegistry } from "@aether/core/kernel/registry";
-import type { Registry } from "@aether/core/kernel/registry";
+import { reject } from "@aether/core/internal/kernel/command";
+import type { Command, CommandType, Decide } from "@aether/core/internal/kernel/command";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import type { EventType, Noun } from "@aether/core/internal/kernel/noun";
+import { makeRegistry } from "@aether/core/internal/kernel/registry";
+import type { Registry } from "@aether/core/internal/kernel/registry";
 
 export interface Box {
   readonly content: number;

@@ -1,6 +1,6 @@
 /** A state and its disk without the store around them: lives through entries, flushes, restores and deaths, step by step. */
-import { Kind } from "@aether/raft/types";
-import type { Entry, SnapMeta } from "@aether/raft/types";
+import { Kind } from "@aether/raft/internal/types";
+import type { Entry, SnapMeta } from "@aether/raft/internal/types";
 import { noPace } from "../../pace.ts";
 import { emptyState } from "../applied-state.ts";
 import type { AppliedState } from "../applied-state.ts";

@@ -3,8 +3,8 @@
  *   node endless-run.ts DIR
  */
 import { join } from "node:path";
-import { Kind } from "@aether/raft/types";
-import type { Entry, Index, LogView } from "@aether/raft/types";
+import { Kind } from "@aether/raft/internal/types";
+import type { Entry, Index, LogView } from "@aether/raft/internal/types";
 import { openSnapshots } from "../../snapshots.ts";
 import type { EventStore } from "../../types.ts";
 import { encodeEntry } from "../entry-codec.ts";

@@ -6,10 +6,10 @@
 import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Command } from "@aether/core/kernel/command";
-import type { Identity } from "@aether/core/kernel/event";
-import type { Registry } from "@aether/core/kernel/registry";
-import { Kind } from "@aether/raft/types";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import type { Registry } from "@aether/core/internal/kernel/registry";
+import { Kind } from "@aether/raft/internal/types";
 import type {
   Entry,
   EntryId,
@@ -21,7 +21,7 @@ import type {
   SnapMeta,
   SnapshotStore,
   Term,
-} from "@aether/raft/types";
+} from "@aether/raft/internal/types";
 import { openSnapshots } from "../../snapshots.ts";
 import type { Answer, ConsensusPort, EventStore, EventStoreOptions } from "../../types.ts";
 import { encodeEntry } from "../entry-codec.ts";

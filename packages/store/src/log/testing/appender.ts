@@ -2,7 +2,7 @@
  * A process that appends groups for as long as it lives. It says after each what it has acknowledged, and before one that takes
  * entries back, up to where it still stands by them. Run with a data folder.
  */
-import type { HardState } from "@aether/raft/types";
+import type { HardState } from "@aether/raft/internal/types";
 import { batchOf, entriesAfter } from "./batches.ts";
 import { openLog } from "../open.ts";
 

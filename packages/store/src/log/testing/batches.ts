@@ -1,4 +1,4 @@
-import type { AppendBatch, Entry, EntryId, HardState, LogStorage, SnapMeta } from "@aether/raft/types";
+import type { AppendBatch, Entry, EntryId, HardState, LogStorage, SnapMeta } from "@aether/raft/internal/types";
 
 /** Entries after `prev` with the given terms; each entry's bytes name it, so that a wrong one is seen. */
 export function entriesAfter(prev: EntryId, terms: readonly number[], bytes = 12): Entry[] {

@@ -1,5 +1,5 @@
 /** A log on a disk in memory, under a clock moved by hand. */
-import type { EntryId, LogStorage, SnapMeta } from "@aether/raft/types";
+import type { EntryId, LogStorage, SnapMeta } from "@aether/raft/internal/types";
 import { type FolderIdentity, noSnapshot } from "../keys.ts";
 import type { LogClock } from "../ports.ts";
 import { startLog, type StartOptions, writeFirstLog } from "../start.ts";

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { HostPort } from "@aether/core/kernel/address";
+import type { HostPort } from "@aether/core/internal/kernel/address";
 import type { Side } from "../table.ts";
 import type { Outcome } from "./counters.ts";
 import { HttpExchanges } from "./http-exchanges.ts";

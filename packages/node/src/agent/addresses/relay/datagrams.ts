@@ -1,7 +1,7 @@
 /** UDP through the relay. A client's address keeps its instance while that is listed. */
 import { createSocket, type Socket } from "node:dgram";
 import { isIPv6 } from "node:net";
-import type { HostPort } from "@aether/core/kernel/address";
+import type { HostPort } from "@aether/core/internal/kernel/address";
 import type { Targets } from "./targets.ts";
 
 const flowsMax = 4_096;

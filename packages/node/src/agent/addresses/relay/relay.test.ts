@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { Agent, createServer as createHttpServer, request, type IncomingMessage } from "node:http";
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { buffer, text } from "node:stream/consumers";
-import type { HostPort } from "@aether/core/kernel/address";
+import type { HostPort } from "@aether/core/internal/kernel/address";
 import fc from "fast-check";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { freePort } from "../../../testing/cluster-harness.ts";

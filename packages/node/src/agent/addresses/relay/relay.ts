@@ -3,7 +3,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { BlockList, createServer, isIPv6 } from "node:net";
-import { isLoopback } from "@aether/core/kernel/address";
+import { isLoopback } from "@aether/core/internal/kernel/address";
 import { listenFault } from "../../entrance/free-port.ts";
 import { controlSocket, tableFile, trafficSocket, type Forward, type RelayTable } from "../table.ts";
 import { Connection, socketOptions, type Count } from "./connection.ts";

@@ -1,5 +1,5 @@
 /** Chooses among the instances behind one port of a lasting address. */
-import { addressText, type HostPort } from "@aether/core/kernel/address";
+import { addressText, type HostPort } from "@aether/core/internal/kernel/address";
 import type { Side } from "../table.ts";
 
 /** An instance that took no connection is the last choice for so long. */

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
-import type { HostPort } from "@aether/core/kernel/address";
+import type { HostPort } from "@aether/core/internal/kernel/address";
 import { waitUntil } from "../../entrance/proxy-folder.ts";
 import { filterTenants, isFilterMissing } from "../../names/tenant-filter.ts";
 import { tenantUids } from "../../runtime/confinement.ts";

@@ -1,10 +1,10 @@
 /** The lasting addresses of one node, without the rest of its agent and without a cluster. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { HostPort } from "@aether/core/kernel/address";
-import type { AddressRow } from "@aether/core/service/address";
-import type { Template } from "@aether/core/workload-spec/spec";
-import { specOf } from "@aether/core/workload-spec/testing/specs";
+import type { HostPort } from "@aether/core/internal/kernel/address";
+import type { AddressRow } from "@aether/core/internal/service/address";
+import type { Template } from "@aether/core/internal/workload-spec/spec";
+import { specOf } from "@aether/core/internal/workload-spec/testing/specs";
 import { AgentFolder } from "../../folder.ts";
 import { Directory } from "../../names/directory.ts";
 import { checkInstance } from "../../resources/health-check.ts";

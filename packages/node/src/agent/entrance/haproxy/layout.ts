@@ -2,9 +2,9 @@
  * A table as HAProxy's pools, servers and map rows. Users' text gets here only as hex digits, Base64, `\xHH` or a digest, so that no host,
  * path or header can become configuration or a command.
  */
-import { addressText } from "@aether/core/kernel/address";
-import { anyHost, fallbacksOf, isHttp, planOf } from "@aether/core/routing/plan";
-import type { HttpRoute, Instance, Routing, Rule } from "@aether/core/routing/spec";
+import { addressText } from "@aether/core/internal/kernel/address";
+import { anyHost, fallbacksOf, isHttp, planOf } from "@aether/core/internal/routing/plan";
+import type { HttpRoute, Instance, Routing, Rule } from "@aether/core/internal/routing/spec";
 import type { ProxyTable } from "../ports.ts";
 import { digestOf } from "../visitors.ts";
 

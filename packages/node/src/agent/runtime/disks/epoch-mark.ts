@@ -1,7 +1,7 @@
 /** The highest epoch that has written to a volume, kept beside its data (docs/internals/volumes.md). */
 import { mkdir, open, readdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { compareEpochs, type Epoch } from "@aether/core/kernel/view";
+import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import { removeTree } from "../remove-tree.ts";
 import { runTool, tolerate } from "../tool.ts";
 

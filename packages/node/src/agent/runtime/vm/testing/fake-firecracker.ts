@@ -9,7 +9,7 @@ import { connect, createServer, type AddressInfo } from "node:net";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { parseArgs } from "node:util";
-import { checkRequest } from "@aether/cloud/testing/openapi-check";
+import { checkRequest } from "@aether/cloud/internal/testing/openapi-check";
 import { firecrackerApi } from "./firecracker-api.ts";
 
 type Body = Record<string, string | number | boolean | undefined>;

@@ -3,7 +3,7 @@
  * Names, types and ranges are those of `src/firecracker/swagger/firecracker.yaml` in https://github.com/firecracker-microvm/firecracker
  * at commit 81b38b9d (1.17.0-dev). Look a new field up there before you add it here.
  */
-import type { JsonSchema, ModelSlice, OperationModel } from "@aether/cloud/testing/openapi-check";
+import type { JsonSchema, ModelSlice, OperationModel } from "@aether/cloud/internal/testing/openapi-check";
 
 type Fields = Readonly<Record<string, JsonSchema>>;
 

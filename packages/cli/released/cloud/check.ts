@@ -1,2 +1,0 @@
-export * from "../../src/cloud/check.ts";
-export type { Checked } from "../../src/cloud/checks.ts";

@@ -1,2 +1,0 @@
-export * from "../../src/cluster/scale.ts";
-export type { NodeProvisioner as NodeMaker, Scaling } from "../../src/provision/scaling.ts";

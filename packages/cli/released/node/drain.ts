@@ -1,2 +1,0 @@
-export * from "../../src/node/drain.ts";
-export type { DrainOptions as DrainWish } from "../../src/node/drain.ts";

@@ -1,2 +1,0 @@
-export * from "../../src/node/shutdown.ts";
-export type { ShutdownOptions as ShutdownWish } from "../../src/node/shutdown.ts";

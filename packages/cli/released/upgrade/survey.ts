@@ -1,1 +1,0 @@
-export { awayIn, awaitMembers as survey } from "../../src/upgrade/await-members.ts";

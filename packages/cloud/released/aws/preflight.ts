@@ -1,2 +1,0 @@
-export * from "../../src/aws/preflight.ts";
-export type { WantedMachine } from "../adapters.ts";

@@ -1,2 +1,0 @@
-export * from "../../src/aws/sts.ts";
-export type { RoleRequest as RoleWish } from "../../src/aws/sts.ts";

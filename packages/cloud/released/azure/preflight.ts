@@ -1,2 +1,0 @@
-export * from "../../src/azure/preflight.ts";
-export { type PreflightParts, isPermitted } from "../../src/azure/preflight-parts.ts";

@@ -1,2 +1,0 @@
-export * from "../../src/gcp/shapes.ts";
-export { ProjectShape } from "../adapters.ts";

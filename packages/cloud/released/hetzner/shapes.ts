@@ -1,2 +1,0 @@
-export * from "../../src/hetzner/shapes.ts";
-export { NamedList } from "../adapters.ts";

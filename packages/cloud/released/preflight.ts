@@ -1,2 +1,0 @@
-export * from "../src/preflight.ts";
-export type { PreflightRequest as PreflightWish } from "../src/preflight.ts";

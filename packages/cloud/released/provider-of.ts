@@ -1,2 +1,0 @@
-export * from "../src/provider-of.ts";
-export type { ProviderOptions as ProviderWish } from "../src/provider-of.ts";

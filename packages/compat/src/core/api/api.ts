@@ -1,0 +1,3 @@
+export * from "@aether/core/internal/api/api";
+export { logLinesMax } from "@aether/core/internal/api/log-limit";
+export { auditLimitMax, eventsLimitMax, historyLimitMax } from "@aether/core/internal/api/log-routes";

@@ -1,0 +1,5 @@
+import * as current from "@aether/core/internal/backup-job/decide";
+import { commandsWithOwnWorld } from "../parameters.ts";
+
+export * from "@aether/core/internal/backup-job/commands";
+export const backupCommands = commandsWithOwnWorld(current.backupRules);

@@ -1,0 +1,5 @@
+import * as current from "@aether/core/internal/cluster-rules/configure";
+import { withOwnWorld } from "../parameters.ts";
+
+export { configurationInForce } from "@aether/core/internal/cluster-rules/configure";
+export const decideConfigure = withOwnWorld(current.decideConfigure);

@@ -1,0 +1,6 @@
+import * as current from "@aether/core/internal/cluster-rules/recover";
+import { withOwnWorld } from "../parameters.ts";
+
+export type { Recovering } from "@aether/core/internal/cluster-rules/recover";
+export const decideRecover = withOwnWorld(current.decideRecover);
+export const freshMember = withOwnWorld(current.freshMember);

@@ -1,0 +1,1 @@
+export { instanceCondition as fleet } from "@aether/core/internal/instance-condition/instance-condition";

@@ -1,0 +1,13 @@
+/** The noun's `evolve` also takes events under their former types. */
+import * as current from "@aether/core/internal/instance-condition/state";
+import { withAnyEvent, withOwnWorld } from "../parameters.ts";
+import { fleet } from "./fleet.ts";
+
+export type {
+  ConditionsRow as FleetRow,
+  Target,
+  Targets,
+  InstanceCondition as Trouble,
+} from "@aether/core/internal/instance-condition/state";
+export const evolveFleet = withAnyEvent(fleet.evolve as typeof current.evolveConditions);
+export const fleetOf = withOwnWorld(current.conditionsOf);

@@ -1,0 +1,14 @@
+import * as current from "@aether/core/internal/operator/state";
+import { withAnyEvent } from "../parameters.ts";
+
+export * from "@aether/core/internal/operator/state";
+export {
+  type PersonRole,
+  addLine,
+  dayMs,
+  daysMax,
+  isPersonRole,
+  personDays,
+  personRoles,
+} from "@aether/core/internal/operator/person";
+export const evolveOperator = withAnyEvent(current.evolveOperator);

@@ -1,0 +1,6 @@
+import * as current from "@aether/core/internal/operator/view";
+import { withOwnWorld } from "../parameters.ts";
+
+export * from "@aether/core/internal/operator/view";
+export const allOperators = withOwnWorld(current.allOperators);
+export const operatorOf = withOwnWorld(current.operatorOf);

@@ -1,0 +1,5 @@
+import * as current from "@aether/core/internal/registry";
+import { registryWithOwnWorld } from "./parameters.ts";
+
+export * from "@aether/core/internal/registry";
+export const registry = registryWithOwnWorld(current.registry);

@@ -1,0 +1,6 @@
+import * as current from "@aether/core/internal/restoration/decide";
+import { givingCommands } from "../parameters.ts";
+
+export * from "@aether/core/internal/restoration/commands";
+export const restorationCommands = givingCommands(current.restorationRules);
+export const restorationPartCommands = givingCommands(current.restorationPartRules);

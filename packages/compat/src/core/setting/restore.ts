@@ -1,0 +1,5 @@
+import * as current from "@aether/core/internal/setting/restore";
+import { withOwnWorld } from "../parameters.ts";
+
+export * from "@aether/core/internal/setting/restore";
+export const checkSettings = withOwnWorld(current.checkSettings);

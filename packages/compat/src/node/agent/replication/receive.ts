@@ -1,0 +1,13 @@
+import type { Epoch } from "@aether/core/internal/kernel/view";
+import { receiveFiles } from "@aether/node/internal/agent/replication/receive";
+import type { Records } from "@aether/node/internal/agent/replication/records";
+import { claimEpoch } from "@aether/node/internal/agent/runtime/disks/epoch-mark";
+
+export * from "@aether/node/internal/agent/replication/receive";
+
+export async function receiveCopy(records: Records, place: string): Promise<void> {
+  const { generation, index } = JSON.parse((await records.read("epoch")).content.toString()) as Epoch;
+  if (![generation, index].every(Number.isSafeInteger)) throw new Error("the sender has named no epoch");
+  await claimEpoch(place, { generation, index });
+  await receiveFiles(records, place);
+}

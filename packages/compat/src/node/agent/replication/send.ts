@@ -1,0 +1,17 @@
+import { existsSync } from "node:fs";
+import type { Source as Writing } from "@aether/node/internal/agent/replication/mirror";
+import type { Records } from "@aether/node/internal/agent/replication/records";
+import { sendFiles } from "@aether/node/internal/agent/replication/send";
+import { markOf } from "@aether/node/internal/agent/runtime/disks/epoch-mark";
+
+export * from "@aether/node/internal/agent/replication/send";
+
+export interface Source extends Writing {
+  readonly folder: string;
+}
+
+export async function sendCopy(records: Records, source: Source, signal: AbortSignal) {
+  if (!existsSync(source.folder)) throw new Error("the volume's data is missing");
+  await records.write("epoch", JSON.stringify(await markOf(source.folder)));
+  return sendFiles(records, source.folder, source, signal);
+}

@@ -1,0 +1,5 @@
+import * as current from "@aether/node/internal/backup/audit-check";
+import { withOwnWorld } from "../../core/parameters.ts";
+
+export * from "@aether/node/internal/backup/audit-check";
+export const checkAudit = withOwnWorld(current.checkAudit);

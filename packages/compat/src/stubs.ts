@@ -1,0 +1,45 @@
+/** Writes a stub for each module that a release exported, with exactly the released names: see ../README.md. */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+
+type Table = Readonly<Record<string, string>>;
+
+const packages = join(import.meta.dirname, "../..");
+const readTable = (path: string): Table => JSON.parse(readFileSync(join(packages, path), "utf8"));
+
+/** "core/volume/state" is the file core/src/volume/state.ts, and its stub core/.compat/volume/state.ts. */
+const fileIn = (folder: string, module: string): string => join(packages, `${module.replace("/", `/${folder}/`)}.ts`);
+
+/** Where an export is now, as "MODULE#NAME": by its own line, else its module's adapter or line, else the longest moved prefix. */
+function locate(moves: Table, module: string, name: string): string {
+  const own = moves[`${module}#${name}`];
+  if (own !== undefined) return own;
+  if (existsSync(fileIn("src", `compat/${module}`))) return `compat/${module}#${name}`;
+  for (let end = module.length; end > 0; end = module.lastIndexOf("/", end - 2) + 1) {
+    const target = moves[module.slice(0, end)];
+    if (target !== undefined) return `${target}${module.slice(end)}#${name}`;
+  }
+  return `${module}#${name}`;
+}
+
+export function writeStubs(): void {
+  const moves = readTable("compat/moves.json");
+  const values = readTable("../fixtures/releases/exports.json");
+  const types = readTable("../fixtures/releases/exported-types.json");
+  for (const specifier of Object.keys({ ...values, ...types })) {
+    const module = specifier.replace("@aether/", "");
+    const stub = fileIn(".compat", module);
+    const reexport = (keyword: string, names: string | undefined): string[] =>
+      (names?.split(" ") ?? []).map((name) => {
+        const [target = "", current] = locate(moves, module, name).split("#");
+        return `${keyword} { ${current} as ${name} } from "${relative(dirname(stub), fileIn("src", target))}";\n`;
+      });
+    const text = [...reexport("export", values[specifier]), ...reexport("export type", types[specifier])].join("");
+    // Unchanged stubs keep their times, so that caches hold and a program that loads them meanwhile never reads half of one.
+    if (existsSync(stub) && readFileSync(stub, "utf8") === text) continue;
+    mkdirSync(dirname(stub), { recursive: true });
+    writeFileSync(stub, text);
+  }
+}
+
+if (process.argv[1] === import.meta.filename) writeStubs();

@@ -1,2 +1,0 @@
-export { instances } from "../adapters.ts";
-export { InstanceAnswer, InstancesAnswer } from "../../src/instance-condition/routes.ts";

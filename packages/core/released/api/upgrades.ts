@@ -1,2 +1,0 @@
-export { bundles, upgrades } from "../adapters.ts";
-export { FinalizeAnswer, TrialRequest, UpgradeAnswer } from "../../src/upgrade/routes.ts";

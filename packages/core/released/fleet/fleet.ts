@@ -1,1 +1,0 @@
-export { instanceCondition as fleet } from "../../src/instance-condition/instance-condition.ts";

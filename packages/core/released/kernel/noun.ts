@@ -1,2 +1,0 @@
-export * from "../../src/kernel/noun.ts";
-export type { BackupCodec as BackupFacet } from "../../src/kernel/noun.ts";

@@ -1,1 +1,0 @@
-export { type Found, LastReplay as LastMoment } from "../../src/backup/last-replay.ts";

@@ -1,2 +1,0 @@
-export * from "../../src/backup/operations.ts";
-export { readRestoration, recordDrill } from "../operations.ts";

@@ -1,1 +1,0 @@
-export { type JoinOutcome as Born, awaitJoin as beBorn } from "../../src/enrolment/await-join.ts";

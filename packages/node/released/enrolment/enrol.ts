@@ -1,2 +1,0 @@
-export { type Enrol, enrol } from "../adapters.ts";
-export { EnrolmentFailed, type EnrolmentFault } from "../../src/enrolment/provisioner.ts";

@@ -1,2 +1,0 @@
-export * from "../../src/enrolment/user-data.ts";
-export { userDataFor } from "../adapters.ts";

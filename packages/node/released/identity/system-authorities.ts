@@ -1,1 +1,0 @@
-export { trustSystemAuthorities } from "@aether/cloud/http/system-authorities";

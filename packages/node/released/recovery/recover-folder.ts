@@ -1,2 +1,0 @@
-export * from "../../src/recovery/recover-folder.ts";
-export type { RecoverFolderRequest as RecoverFolderWish } from "../../src/recovery/recover-folder.ts";

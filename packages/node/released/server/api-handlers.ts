@@ -1,1 +1,0 @@
-export { apiLayers } from "../api-layers.ts";

@@ -1,2 +1,0 @@
-export * from "../../src/server/backup-handlers.ts";
-export { backupsGroup } from "../api-layers.ts";

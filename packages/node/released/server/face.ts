@@ -1,1 +1,0 @@
-export { serveRoutes as openFace } from "../../src/daemon/listen.ts";

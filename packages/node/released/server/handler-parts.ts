@@ -1,2 +1,0 @@
-export { type CallOf, type Running, askedOf } from "../api-layers.ts";
-export type { WriteHeaders } from "../../src/server/handler.ts";

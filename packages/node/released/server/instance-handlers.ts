@@ -1,1 +1,0 @@
-export { instancesGroup } from "../api-layers.ts";

@@ -1,2 +1,0 @@
-export * from "../../src/server/lists.ts";
-export { type ListOf, listRows } from "../operations.ts";

@@ -1,2 +1,0 @@
-export * from "../../src/server/long-answer.ts";
-export { streamed } from "../api-layers.ts";

@@ -1,2 +1,0 @@
-export * from "../../src/server/operator-handlers.ts";
-export { operatorsGroup } from "../api-layers.ts";

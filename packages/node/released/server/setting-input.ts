@@ -1,1 +1,0 @@
-export { numberFault } from "@aether/core/setting/number-fault";

@@ -1,2 +1,0 @@
-export * from "../../src/server/upgrade-handlers.ts";
-export { upgradesGroup } from "../api-layers.ts";

@@ -1,1 +1,0 @@
-export { type SnapshotPorts as KeeperPorts, SnapshotController as SnapshotKeeper } from "../../src/driver/snapshot-controller.ts";

@@ -1,2 +1,0 @@
-export * from "../../src/git/transfer.ts";
-export { Diverged } from "../../src/git/remote-faults.ts";

@@ -1,2 +1,0 @@
-export * from "../../src/recover/recover.ts";
-export type { RecoverRequest as RecoverWish } from "../../src/recover/recover.ts";

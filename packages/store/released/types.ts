@@ -1,2 +1,0 @@
-export * from "../src/types.ts";
-export type { LogPosition as Moment } from "../src/types.ts";
