@@ -83,7 +83,7 @@ export const suites: readonly Suite[] = [
     name: "consensus",
     about: "Raft under random schedules, and the store under crashes",
     unit: [
-      "packages/raft/src/properties",
+      "packages/raft/src/testing/properties",
       "packages/node/src/transport/peer-transport.test.ts",
       "packages/store/src/git",
       "packages/store/src/backup",

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Lone, unlimited } from "../cases/lone.ts";
+import { Lone, unlimited } from "../testing/cases/lone.ts";
 import type { Envelope, Limits } from "../types.ts";
 import { collect, hasNews } from "./ready.ts";
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { unlimited } from "../cases/lone.ts";
+import { unlimited } from "../testing/cases/lone.ts";
 import type { Change, Membership } from "../types.ts";
 import { changeSimply, emptyMembership, enterJoint, leaveJoint } from "./confchange.ts";
 import { Tracker } from "./tracker.ts";

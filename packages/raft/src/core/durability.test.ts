@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Lone } from "../cases/lone.ts";
+import { Lone } from "../testing/cases/lone.ts";
 import { encodeConfigChange } from "./config-change.ts";
 import { type AppendBatch, type Entry, type Index, Kind, type Term } from "../types.ts";
 import { collect, hasNews } from "./ready.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Lone } from "../cases/lone.ts";
+import { Lone } from "../testing/cases/lone.ts";
 import type { Envelope } from "../types.ts";
 
 const nothing = { index: 0, term: 0 };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { Cluster } from "../cases/cluster.ts";
-import { Lone } from "../cases/lone.ts";
+import { Cluster } from "../testing/cases/cluster.ts";
+import { Lone } from "../testing/cases/lone.ts";
 
 const voters = [1, 2, 3];
 const byte = Uint8Array.of(1);

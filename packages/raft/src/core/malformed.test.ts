@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Lone, membershipOf } from "../cases/lone.ts";
+import { Lone, membershipOf } from "../testing/cases/lone.ts";
 import { type Envelope, Kind, type Msg } from "../types.ts";
 
 const at = (index: number, term: number) => ({ index, term });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Lone, membershipOf, unlimited } from "../cases/lone.ts";
+import { Lone, membershipOf, unlimited } from "../testing/cases/lone.ts";
 import { encodeConfigChange } from "./config-change.ts";
 import { type ConfigChange, type Entry, Kind } from "../types.ts";
 import { collect } from "./ready.ts";

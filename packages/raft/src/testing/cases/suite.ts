@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Entry, Index, NodeId, Term } from "../types.ts";
-import { Kind } from "../types.ts";
+import type { Entry, Index, NodeId, Term } from "../../types.ts";
+import { Kind } from "../../types.ts";
 
 /** One suite of carried-over cases, as it stands in a file of `fixtures/cases/raft/`. */
 export interface Suite {
@@ -27,7 +27,7 @@ export function runner<C, G = unknown>(run: (c: C, given: G) => void): Runner {
   return (c, given) => run(c as C, given as G);
 }
 
-const folder = join(import.meta.dirname, "../../../../fixtures/cases/raft");
+const folder = join(import.meta.dirname, "../../../../../fixtures/cases/raft");
 
 export function loadSuites(): Suite[] {
   const files = readdirSync(folder).filter((name) => name !== "left-out.json");

@@ -1,8 +1,8 @@
-import { becomeFollower } from "../core/roles.ts";
-import { collect, hasNews } from "../core/ready.ts";
-import { RaftState } from "../core/state.ts";
-import { step } from "../core/step.ts";
-import { makeMemoryLog, type MemoryLog } from "../memory-log.ts";
+import { becomeFollower } from "../../core/roles.ts";
+import { collect, hasNews } from "../../core/ready.ts";
+import { RaftState } from "../../core/state.ts";
+import { step } from "../../core/step.ts";
+import { makeMemoryLog, type MemoryLog } from "../../memory-log.ts";
 import type {
   CoreOptions,
   Entry,
@@ -18,7 +18,7 @@ import type {
   Ready,
   SnapMeta,
   Term,
-} from "../types.ts";
+} from "../../types.ts";
 import { entriesOf } from "./suite.ts";
 
 export const unlimited: Limits = {

@@ -1,6 +1,6 @@
-import { decodeConfigChange } from "../core/config-change.ts";
-import { collect, hasNews } from "../core/ready.ts";
-import { sendDue } from "../core/sending.ts";
+import { decodeConfigChange } from "../../core/config-change.ts";
+import { collect, hasNews } from "../../core/ready.ts";
+import { sendDue } from "../../core/sending.ts";
 import {
   type AppendBatch,
   type Change,
@@ -14,7 +14,7 @@ import {
   type Ready,
   type SnapMeta,
   type Term,
-} from "../types.ts";
+} from "../../types.ts";
 import { Lone, type LoneSetup } from "./lone.ts";
 
 const maxRounds = 1000;

@@ -1,7 +1,7 @@
-import { decodeConfigChange } from "../core/config-change.ts";
-import { isMember } from "../core/confchange.ts";
-import { makeCore } from "../core/core.ts";
-import { makeMemoryLog, type MemoryLog, type MemoryLogContent } from "../memory-log.ts";
+import { decodeConfigChange } from "../../core/config-change.ts";
+import { isMember } from "../../core/confchange.ts";
+import { makeCore } from "../../core/core.ts";
+import { makeMemoryLog, type MemoryLog, type MemoryLogContent } from "../../memory-log.ts";
 import {
   type AppendBatch,
   type CoreOptions,
@@ -17,7 +17,7 @@ import {
   type RaftCore,
   type Ready,
   type SnapMeta,
-} from "../types.ts";
+} from "../../types.ts";
 
 /** Small, so that every limit is met often. */
 export const tightLimits: Limits = {

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { Story } from "./story.ts";
 
-const folder = join(import.meta.dirname, "../../scenarios");
+const folder = join(import.meta.dirname, "../../../scenarios");
 const update = process.env["UPDATE_SCENARIOS"] === "1";
 
 /**

@@ -1,5 +1,5 @@
-import { firstMembersLog } from "../memory-log.ts";
-import type { Change, ConfigChange, Envelope, Msg, NodeId, Outcome, Progress } from "../types.ts";
+import { firstMembersLog } from "../../memory-log.ts";
+import type { Change, ConfigChange, Envelope, Msg, NodeId, Outcome, Progress } from "../../types.ts";
 import { received, StoryMember, type Telling } from "./member.ts";
 
 const maxMessages = 10_000;

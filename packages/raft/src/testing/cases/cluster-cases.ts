@@ -1,7 +1,7 @@
 import { expect } from "vitest";
-import { changeSimply, enterJoint, leaveJoint } from "../core/confchange.ts";
-import { switchMembership } from "../core/membership.ts";
-import type { Change, Index, Msg, NodeId, Outcome, Term } from "../types.ts";
+import { changeSimply, enterJoint, leaveJoint } from "../../core/confchange.ts";
+import { switchMembership } from "../../core/membership.ts";
+import type { Change, Index, Msg, NodeId, Outcome, Term } from "../../types.ts";
 import { applyAll, beat, Cluster, forceLeader, snapshotAndCompact } from "./cluster.ts";
 import type { Lone } from "./lone.ts";
 import { entriesOf, oneByte, type Runner, runner, type Terms } from "./suite.ts";

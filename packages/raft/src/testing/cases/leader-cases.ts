@@ -1,8 +1,8 @@
 import { expect } from "vitest";
-import type { PeerProgress } from "../core/progress.ts";
-import { becomeCandidate, becomeLeader, becomePreCandidate } from "../core/roles.ts";
-import { sendHeartbeats } from "../core/sending.ts";
-import type { EntryId, Envelope, Index, Msg, NodeId, Progress, Term } from "../types.ts";
+import type { PeerProgress } from "../../core/progress.ts";
+import { becomeCandidate, becomeLeader, becomePreCandidate } from "../../core/roles.ts";
+import { sendHeartbeats } from "../../core/sending.ts";
+import type { EntryId, Envelope, Index, Msg, NodeId, Progress, Term } from "../../types.ts";
 import { Lone } from "./lone.ts";
 import { elect } from "./node-cases.ts";
 import { oneByte, type Runner, runner } from "./suite.ts";

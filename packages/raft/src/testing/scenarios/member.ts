@@ -1,6 +1,6 @@
-import { decodeConfigChange } from "../core/config-change.ts";
-import { makeCore } from "../core/core.ts";
-import { makeMemoryLog, type MemoryLog, type MemoryLogContent } from "../memory-log.ts";
+import { decodeConfigChange } from "../../core/config-change.ts";
+import { makeCore } from "../../core/core.ts";
+import { makeMemoryLog, type MemoryLog, type MemoryLogContent } from "../../memory-log.ts";
 import {
   type AppendBatch,
   type ConfigChange,
@@ -16,7 +16,7 @@ import {
   type RaftCore,
   type Ready,
   type SnapMeta,
-} from "../types.ts";
+} from "../../types.ts";
 
 export const storyLimits: Limits = {
   maxMsgBytes: 24,

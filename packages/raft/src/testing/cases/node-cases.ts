@@ -1,11 +1,11 @@
 import { expect } from "vitest";
-import { decodeConfigChange } from "../core/config-change.ts";
-import { isMember, memberIds } from "../core/confchange.ts";
-import { onVoteResponse } from "../core/election.ts";
-import { onAppend, onHeartbeat } from "../core/replication.ts";
-import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from "../core/roles.ts";
-import type { RaftState } from "../core/state.ts";
-import { type EntryId, type Envelope, type Index, Kind, type Msg, type NodeId, type RoleState, type Term } from "../types.ts";
+import { decodeConfigChange } from "../../core/config-change.ts";
+import { isMember, memberIds } from "../../core/confchange.ts";
+import { onVoteResponse } from "../../core/election.ts";
+import { onAppend, onHeartbeat } from "../../core/replication.ts";
+import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from "../../core/roles.ts";
+import type { RaftState } from "../../core/state.ts";
+import { type EntryId, type Envelope, type Index, Kind, type Msg, type NodeId, type RoleState, type Term } from "../../types.ts";
 import { Lone, membershipOf } from "./lone.ts";
 import { entriesOf, type Runner, runner, type Terms } from "./suite.ts";
 

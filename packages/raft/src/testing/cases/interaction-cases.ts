@@ -1,6 +1,6 @@
 import { expect } from "vitest";
-import { memberIds } from "../core/confchange.ts";
-import { type ConfigChange, type EntryId, type Index, Kind, type NodeId, type Progress, type Term } from "../types.ts";
+import { memberIds } from "../../core/confchange.ts";
+import { type ConfigChange, type EntryId, type Index, Kind, type NodeId, type Progress, type Term } from "../../types.ts";
 import { changeOf, Environment, type Fact } from "./interaction.ts";
 import { unlimited } from "./lone.ts";
 import { type Runner, runner } from "./suite.ts";

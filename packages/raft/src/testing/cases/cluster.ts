@@ -1,6 +1,6 @@
-import { becomeCandidate, becomeLeader } from "../core/roles.ts";
-import { sendHeartbeats } from "../core/sending.ts";
-import type { Envelope, Msg, NodeId } from "../types.ts";
+import { becomeCandidate, becomeLeader } from "../../core/roles.ts";
+import { sendHeartbeats } from "../../core/sending.ts";
+import type { Envelope, Msg, NodeId } from "../../types.ts";
 import { Lone, type LoneSetup } from "./lone.ts";
 
 const maxDeliveries = 100_000;
