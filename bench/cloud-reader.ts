@@ -3,7 +3,7 @@
  * what was resident in memory before the first and at the highest.
  */
 import { runPromise } from "effect/Effect";
-import { clusterLabels } from "@aether/cloud/internal/labels";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { openProvider, vendorNames } from "./cloud-vendors.ts";
 
 const [, , name = "", url = "", rounds = ""] = process.argv;

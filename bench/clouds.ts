@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { minutes } from "effect/Duration";
 import { runPromise } from "effect/Effect";
-import type { InstanceId } from "@aether/cloud/internal/provider";
+import type { InstanceId } from "@aether/cloud/internal/contract/provider";
 import { fakeDefaults as awsDefaults } from "@aether/cloud/internal/testing/aws/fake";
 import type { CloudsData, CloudTimes, CloudVendorData, PeerData } from "./results.ts";
 import {

@@ -35,7 +35,7 @@ const files: readonly (readonly [string, keyof typeof kinds, string, string?])[]
   ["cli/src/base/present.ts", "type", "@aether/store/internal/a/one"],
   ["store/src/above/old.ts", "value", "../../.compat/one.ts", "for programs outside"],
   ["store/src/git/shared.ts", "value", "@aether/cloud/internal/http/outbound"],
-  ["store/src/git/more.ts", "value", "@aether/cloud/internal/provider", "may not import packages/cloud"],
+  ["store/src/git/more.ts", "value", "@aether/cloud/internal/contract/provider", "may not import packages/cloud"],
   ["node/src/alerts/named.ts", "request", "node:https", "knows no proxy"],
   ["node/src/alerts/all.ts", "namespace", "node:http", "knows no proxy"],
   ["node/src/alerts/late.ts", "dynamic", "undici", "knows no proxy"],

@@ -13,10 +13,10 @@ import { preflight } from "./aws/preflight.ts";
 import { makeSecretsManager } from "./aws/secrets-manager.ts";
 import { makeSecrets } from "./aws/secrets.ts";
 import { makeServices, type ServiceSeams } from "./aws/services.ts";
-import { asEffect } from "./failure.ts";
-import { clusterLabels, labelKeys } from "./labels.ts";
-import type { JudgedMachine, PreflightRequest } from "./preflight.ts";
-import type { CloudProvider, Instance, Peer } from "./provider.ts";
+import { asEffect } from "./contract/failure.ts";
+import { clusterLabels, labelKeys } from "./contract/labels.ts";
+import type { JudgedMachine, PreflightRequest } from "./contract/preflight.ts";
+import type { CloudProvider, Instance, Peer } from "./contract/provider.ts";
 
 export interface AwsOptions extends PreflightRequest<JudgedMachine> {
   readonly cluster: string;

@@ -14,13 +14,13 @@ import { preflight } from "./azure/preflight.ts";
 import { makeRest, type Rest } from "./azure/rest.ts";
 import { makeSecrets } from "./azure/secrets.ts";
 import { makeVault, vaultUrl } from "./azure/vault.ts";
-import { asEffect } from "./failure.ts";
+import { asEffect } from "./contract/failure.ts";
 import { makeApiClient } from "./http/api-client.ts";
 import { endpointsFrom } from "./http/endpoints.ts";
 import type { RateLimits } from "./http/rate-limiter.ts";
 import type { Signer } from "./http/signer.ts";
-import { clusterLabels, labelKeys } from "./labels.ts";
-import type { CloudProvider, Instance, Peer } from "./provider.ts";
+import { clusterLabels, labelKeys } from "./contract/labels.ts";
+import type { CloudProvider, Instance, Peer } from "./contract/provider.ts";
 
 /** 200 writes of one principal in one subscription at once, refilled ten a second. Reads have more, and share it here. */
 const managementLimits: RateLimits = { burst: 200, perSecond: 10, waitingMax: 1000 };

@@ -1,7 +1,7 @@
 /** Google Cloud as a place for machines: one project, the zones of one region. Several clusters may share it. */
 import { readFile } from "node:fs/promises";
 import { map } from "effect/Effect";
-import { asEffect } from "./failure.ts";
+import { asEffect } from "./contract/failure.ts";
 import { makeCatalogApi } from "./gcp/catalog-api.ts";
 import { makeCertificateApi } from "./gcp/certificate-api.ts";
 import { makeCertificates } from "./gcp/certificates.ts";
@@ -20,9 +20,9 @@ import type { Clock, Random } from "./http/clock.ts";
 import type { RateLimiter, RateLimits } from "./http/rate-limiter.ts";
 import type { RetryPolicy } from "./http/retry.ts";
 import type { Transport } from "./http/transport.ts";
-import { clusterLabels, labelKeys } from "./labels.ts";
-import type { PreflightRequest } from "./preflight.ts";
-import type { CloudProvider, Instance, Peer } from "./provider.ts";
+import { clusterLabels, labelKeys } from "./contract/labels.ts";
+import type { PreflightRequest } from "./contract/preflight.ts";
+import type { CloudProvider, Instance, Peer } from "./contract/provider.ts";
 
 export interface GcpOptions extends PreflightRequest<WantedMachine> {
   readonly cluster: string;

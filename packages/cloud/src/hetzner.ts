@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { map } from "effect/Effect";
 import { value as reveal, type Redacted } from "effect/Redacted";
 import type { CertificateIssuer } from "./certificates/issuer.ts";
-import { asEffect } from "./failure.ts";
+import { asEffect } from "./contract/failure.ts";
 import { makeActionWaiter } from "./hetzner/actions.ts";
 import { makeHetznerApi } from "./hetzner/api.ts";
 import { makeCatalogue, pricesOf } from "./hetzner/catalogue.ts";
@@ -19,9 +19,9 @@ import type { RateLimiter, RateLimits } from "./http/rate-limiter.ts";
 import type { RetryPolicy } from "./http/retry.ts";
 import { bearer } from "./http/signer.ts";
 import type { Transport } from "./http/transport.ts";
-import { clusterLabels, labelKeys } from "./labels.ts";
-import type { JudgedMachine, PreflightRequest } from "./preflight.ts";
-import type { CloudProvider, Instance, Peer } from "./provider.ts";
+import { clusterLabels, labelKeys } from "./contract/labels.ts";
+import type { JudgedMachine, PreflightRequest } from "./contract/preflight.ts";
+import type { CloudProvider, Instance, Peer } from "./contract/provider.ts";
 import { envSecrets } from "./secrets/env-secrets.ts";
 
 export interface HetznerOptions extends PreflightRequest<JudgedMachine> {

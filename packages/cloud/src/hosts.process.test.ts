@@ -13,8 +13,8 @@ import { HostInstances } from "./hosts/instances.ts";
 import { Logins } from "./hosts/logins.ts";
 import { dialFromHere } from "./hosts/port-checks.ts";
 import { writeFile } from "./hosts/scripts.ts";
-import { nodeLabels } from "./labels.ts";
-import type { InstanceSpec } from "./provider.ts";
+import { nodeLabels } from "./contract/labels.ts";
+import type { InstanceSpec } from "./contract/provider.ts";
 import { conformance } from "./testing/conformance.ts";
 import { HostsLab, labObstacle } from "./testing/hosts/lab.ts";
 

@@ -1,13 +1,13 @@
 /** The provider of machines that exist already. An instance is an installation of Aether on one of them; docs/internals/hosts.md. */
 import { toMillis } from "effect/Duration";
-import { awaitInstance } from "./await-state.ts";
-import { asEffect } from "./failure.ts";
+import { awaitInstance } from "./contract/await-state.ts";
+import { asEffect } from "./contract/failure.ts";
 import { checkHosts } from "./hosts/checks.ts";
 import { fault } from "./hosts/failure.ts";
 import type { HostInstances } from "./hosts/instances.ts";
 import { systemClock } from "./http/clock.ts";
-import { clusterLabels } from "./labels.ts";
-import type { CloudProvider } from "./provider.ts";
+import { clusterLabels } from "./contract/labels.ts";
+import type { CloudProvider } from "./contract/provider.ts";
 
 export const makeHostsProvider = (instances: HostInstances): CloudProvider => ({
   name: "hosts",

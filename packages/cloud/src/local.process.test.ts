@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { make as redact, value as reveal } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { clusterLabels, nodeLabels } from "./labels.ts";
+import { clusterLabels, nodeLabels } from "./contract/labels.ts";
 import { makeLocalProvider, type LocalOptions } from "./local.ts";
 import { choosePorts } from "./local/ports.ts";
 import { isAlive, startOf } from "./local/process-table.ts";
 import { recordPath, type InstanceRecord } from "./local/registry.ts";
-import type { CloudError, CloudProvider, Instance, InstanceSpec } from "./provider.ts";
+import type { CloudError, CloudProvider, Instance, InstanceSpec } from "./contract/provider.ts";
 import { conformance, type CloudWorld } from "./testing/conformance.ts";
 
 const cluster = { id: "0123456789abcdef0123456789abcdef", name: "conform" };

@@ -9,7 +9,7 @@ import { dirname, join } from "node:path";
 import { toMillis } from "effect/Duration";
 import { value as reveal } from "effect/Redacted";
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import { applyLabels, carries, clusterLabels, labelFault, labelKeys, patchFault } from "./labels.ts";
+import { applyLabels, carries, clusterLabels, labelFault, labelKeys, patchFault } from "./contract/labels.ts";
 import { awaitInstance, powerInstance, removeInstance, settle, type Daemon, type LocalFolders } from "./local/instance.ts";
 import type { CertificateIssuer } from "./certificates/issuer.ts";
 import { makeFolder } from "./local/durable-file.ts";
@@ -20,7 +20,16 @@ import { fault } from "./local/failure.ts";
 import { isPortFree } from "./local/ports.ts";
 import { isAlive, startOf } from "./local/process-table.ts";
 import { readRecord, readRecords, writeRecord, type InstanceRecord } from "./local/registry.ts";
-import type { CloudProvider, Instance, InstanceId, InstanceSpec, InstanceState, LabelPatch, Labels, Peer } from "./provider.ts";
+import type {
+  CloudProvider,
+  Instance,
+  InstanceId,
+  InstanceSpec,
+  InstanceState,
+  LabelPatch,
+  Labels,
+  Peer,
+} from "./contract/provider.ts";
 
 export interface LocalOptions {
   readonly cluster: string;

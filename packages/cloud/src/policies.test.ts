@@ -9,7 +9,7 @@ import { runPromise } from "effect/Effect";
 import { describe, expect, it } from "vitest";
 import { neededActions } from "./azure/preflight.ts";
 import type { HttpRequest } from "./http/transport.ts";
-import type { CloudProvider, InstanceSpec, MachineSpec } from "./provider.ts";
+import type { CloudProvider, InstanceSpec, MachineSpec } from "./contract/provider.ts";
 import { azureModel, pagingNames } from "./testing/azure/fake.ts";
 import { azureSpec, preflightCases as azurePreflightCases, makeAzureWorld } from "./testing/azure/world.ts";
 import { checkRequest } from "./testing/openapi-check.ts";

@@ -6,7 +6,7 @@ import { makeAwsProvider } from "./aws.ts";
 import { azureCredentialsFrom } from "./azure/credentials.ts";
 import { makeAzureProvider } from "./azure.ts";
 import type { CertificateIssuer } from "./certificates/issuer.ts";
-import { CloudFailure } from "./failure.ts";
+import { CloudFailure } from "./contract/failure.ts";
 import { makeGcpProvider } from "./gcp.ts";
 import { makeHetznerProvider } from "./hetzner.ts";
 import { systemClock, type Clock, type Random } from "./http/clock.ts";
@@ -15,9 +15,9 @@ import { makeAccountLimits, type RateLimiter, type RateLimits } from "./http/rat
 import type { RetryPolicy } from "./http/retry.ts";
 import type { Transport } from "./http/transport.ts";
 import { makeHttpTransport } from "./http/http-transport.ts";
-import { machineOf, machinesOf, zonesOf } from "./machine.ts";
-import type { PreflightRequest } from "./preflight.ts";
-import type { CloudProvider, MachineSpec } from "./provider.ts";
+import { machineOf, machinesOf, zonesOf } from "./contract/machine.ts";
+import type { PreflightRequest } from "./contract/preflight.ts";
+import type { CloudProvider, MachineSpec } from "./contract/provider.ts";
 
 /** What providers are given of the world outside. One for each process: its accounts share their limits. */
 export interface CloudSeams {

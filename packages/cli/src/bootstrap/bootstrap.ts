@@ -1,5 +1,5 @@
 /** `aether cluster bootstrap`: twelve steps, and two more from a backup, each of which finds out what is already there before it acts. */
-import type { CloudProvider } from "@aether/cloud/internal/provider";
+import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import { askForUnreadable } from "../secret/unreadable.ts";
 import { renderLooseEnds } from "../repository/loose-ends.ts";
 import { counted } from "../shell/counted.ts";

@@ -1,6 +1,6 @@
 /** The end of step 12 where the members run workloads: their agents are on duty, and their entrances are reached from here. */
 import { dialFromHere } from "@aether/cloud/internal/hosts/port-checks";
-import { machineOf, zonesOf } from "@aether/cloud/internal/machine";
+import { machineOf, zonesOf } from "@aether/cloud/internal/contract/machine";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { memberRolesIn, memberRolesLevel } from "@aether/core/internal/config/member-roles";
 import type { EntranceShown } from "@aether/core/internal/entrance/routes";

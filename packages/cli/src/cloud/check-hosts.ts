@@ -1,6 +1,6 @@
 /** `aether cloud check` for provider hosts: every host, the spare ones too, and every pair. */
 import { checkHosts, type HostCheck } from "@aether/cloud/internal/hosts/checks";
-import { verdictOf } from "@aether/cloud/internal/preflight";
+import { verdictOf } from "@aether/cloud/internal/contract/preflight";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import type { ClusterPlan } from "../provision/cluster-plan.ts";
 import { checkSecrets, type Checked } from "./checks.ts";

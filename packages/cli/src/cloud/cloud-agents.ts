@@ -1,5 +1,5 @@
 /** `aether cluster scale --agents` in a cloud: the leader makes and removes the machines, and this follows the log. */
-import { zonesOf } from "@aether/cloud/internal/machine";
+import { zonesOf } from "@aether/cloud/internal/contract/machine";
 import { agentPortOf } from "@aether/core/internal/agent-protocol/endpoint";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { cloudSettingsOf, type CloudSettings } from "@aether/core/internal/config/cloud-settings";

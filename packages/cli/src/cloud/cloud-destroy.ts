@@ -1,6 +1,6 @@
 /** Ends a cluster in a cloud, from its journal or its file and credentials alone: nothing that costs money is left. */
-import { clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
-import type { CloudProvider, Instance, Labels, ManagedCertificate } from "@aether/cloud/internal/provider";
+import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
+import type { CloudProvider, Instance, Labels, ManagedCertificate } from "@aether/cloud/internal/contract/provider";
 import { sweepInstances } from "@aether/cloud/internal/sweep";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { provider } from "../provider/provider-call.ts";

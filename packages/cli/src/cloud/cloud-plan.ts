@@ -1,9 +1,9 @@
 /** What a bootstrap in a cloud would make: each machine as the vendor would be asked for it, and an estimate of what bills. */
 import { make as redact, value as reveal } from "effect/Redacted";
-import { bookedLabels, instanceName } from "@aether/cloud/internal/derivation";
-import { clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
-import { machineOf, zonesOf } from "@aether/cloud/internal/machine";
-import type { CloudProvider, InstanceSpec, Labels, MachineSpec } from "@aether/cloud/internal/provider";
+import { bookedLabels, instanceName } from "@aether/cloud/internal/contract/derivation";
+import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
+import { machineOf, zonesOf } from "@aether/cloud/internal/contract/machine";
+import type { CloudProvider, InstanceSpec, Labels, MachineSpec } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { makeJoins } from "@aether/node/internal/enrolment/joins";

@@ -1,7 +1,7 @@
 /** `aether cluster start` in a cloud: machines that are off are switched on. One that is gone is the leader's to replace. */
 import { minutes } from "effect/Duration";
-import { byRole } from "@aether/cloud/internal/labels";
-import type { Instance } from "@aether/cloud/internal/provider";
+import { byRole } from "@aether/cloud/internal/contract/labels";
+import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { dialOf, type Journal } from "../home/journal.ts";
 import { awaitDaemons } from "../provision/provision.ts";
 import { ownLabels, provider, providerFor } from "../provider/provider-call.ts";

@@ -1,5 +1,5 @@
 /** Step 3 of a bootstrap in a cloud: what `aether cloud check` calls NO is refused before the first machine is made. */
-import type { CloudProvider } from "@aether/cloud/internal/provider";
+import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Journal } from "../home/journal.ts";

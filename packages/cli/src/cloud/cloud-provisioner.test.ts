@@ -1,7 +1,7 @@
 import { fail, succeed } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import { expect, it } from "vitest";
-import type { InstanceSpec } from "@aether/cloud/internal/provider";
+import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
 import { cloudSettingsOf } from "@aether/core/internal/config/cloud-settings";
 import { readUserData } from "@aether/node/internal/enrolment/user-data";
 import type { Identity } from "../provision/identity.ts";

@@ -2,9 +2,9 @@
 import { AdoptInstance } from "@aether/core/internal/instance/commands";
 import { make as redact } from "effect/Redacted";
 import { readIfThere } from "@aether/cloud/internal/local/durable-file";
-import { forwardedEnv } from "@aether/cloud/internal/forwarded-env";
-import { machineOf } from "@aether/cloud/internal/machine";
-import type { InstanceId } from "@aether/cloud/internal/provider";
+import { forwardedEnv } from "@aether/cloud/internal/contract/forwarded-env";
+import { machineOf } from "@aether/cloud/internal/contract/machine";
+import type { InstanceId } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { makeJoins, type Joins } from "@aether/node/internal/enrolment/joins";

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { labelKeys } from "@aether/cloud/internal/labels";
-import type { InstanceId } from "@aether/cloud/internal/provider";
+import { labelKeys } from "@aether/cloud/internal/contract/labels";
+import type { InstanceId } from "@aether/cloud/internal/contract/provider";
 import { parseClusterFile } from "@aether/core/internal/config/cluster-file";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { KnownClusters } from "./known-clusters.ts";

@@ -1,8 +1,8 @@
 /** Step 7 in a cloud: machines run, have an address, are told who they are, and answer as daemons. */
 import { minutes } from "effect/Duration";
-import { clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
-import { reachableAt } from "@aether/cloud/internal/machine";
-import type { Instance } from "@aether/cloud/internal/provider";
+import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
+import { reachableAt } from "@aether/cloud/internal/contract/machine";
+import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import type { Joins } from "@aether/node/internal/enrolment/joins";
 import { enrol, EnrolmentFailed } from "@aether/node/internal/enrolment/provisioner";

@@ -1,4 +1,4 @@
-import type { Instance } from "@aether/cloud/internal/provider";
+import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { describe, expect, it } from "vitest";
 import { listedMachines } from "./listed-machines.ts";
 

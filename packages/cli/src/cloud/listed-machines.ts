@@ -1,7 +1,7 @@
 /** Machines that were made a moment ago, as the vendor lists them. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { labelKeys } from "@aether/cloud/internal/labels";
-import type { Instance } from "@aether/cloud/internal/provider";
+import { labelKeys } from "@aether/cloud/internal/contract/labels";
+import type { Instance } from "@aether/cloud/internal/contract/provider";
 
 export interface Look {
   readonly list: () => Promise<readonly Instance[]>;

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runPromise } from "effect/Effect";
 import { expect, it, onTestFinished } from "vitest";
-import { agentLabels } from "@aether/cloud/internal/labels";
+import { agentLabels } from "@aether/cloud/internal/contract/labels";
 import { fakeDefaults } from "@aether/cloud/internal/testing/hetzner/options";
 import { cluster, hetznerSpec, makeHetznerWorld, noFaults } from "@aether/cloud/internal/testing/hetzner/world";
 import { serveFake } from "@aether/cloud/internal/testing/http-fake";

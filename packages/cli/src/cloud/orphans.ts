@@ -1,7 +1,7 @@
 /** `aether cloud orphans`: instances with Aether's labels that no cluster known here claims. They cost money, and nobody looks after them. */
-import { agentRole, carries, labelKeys } from "@aether/cloud/internal/labels";
-import { reachableAt } from "@aether/cloud/internal/machine";
-import type { Instance } from "@aether/cloud/internal/provider";
+import { agentRole, carries, labelKeys } from "@aether/cloud/internal/contract/labels";
+import { reachableAt } from "@aether/cloud/internal/contract/machine";
+import type { Instance } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { lookAtAddress } from "@aether/node/internal/client/look-at-address";

@@ -3,7 +3,7 @@
  * public price pages showed them in early 2025. Prices differ by region and leave out disks, traffic, taxes and discounts. What is on neither
  * is unknown.
  */
-import type { CloudProvider } from "@aether/cloud/internal/provider";
+import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import type { CloudName } from "@aether/core/internal/config/cloud-settings";
 import { attempt } from "../provider/provider-call.ts";
 

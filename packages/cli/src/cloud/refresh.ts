@@ -1,7 +1,7 @@
 /** Brings this computer's record of a cluster in a cloud up to what the log and the vendor say: nodes come and go by the leader's hand. */
-import { labelKeys } from "@aether/cloud/internal/labels";
-import { reachableAt } from "@aether/cloud/internal/machine";
-import type { Instance } from "@aether/cloud/internal/provider";
+import { labelKeys } from "@aether/cloud/internal/contract/labels";
+import { reachableAt } from "@aether/cloud/internal/contract/machine";
+import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { contextFor } from "../provision/identity.ts";
 import { writeJournal, type Journal, type JournalNode } from "../home/journal.ts";

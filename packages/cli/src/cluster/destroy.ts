@@ -1,7 +1,7 @@
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { clusterLabels } from "@aether/cloud/internal/labels";
-import type { CloudProvider } from "@aether/cloud/internal/provider";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
+import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import { readClusterFile } from "../provision/cluster-plan.ts";
 import { readJournal, writeJournal, type Journal } from "../home/journal.ts";
 import type { Doom, Doomed } from "../cloud/cloud-destroy.ts";

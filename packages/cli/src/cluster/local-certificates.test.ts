@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { clusterLabels } from "@aether/cloud/internal/labels";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { deriveCa } from "@aether/node/internal/identity/cluster-ca";
 import { flip, runPromise } from "effect/Effect";
 import { afterEach, beforeEach, expect, it } from "vitest";

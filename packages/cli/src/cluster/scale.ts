@@ -9,7 +9,7 @@ import { randomUUID } from "node:crypto";
 import { value as reveal } from "effect/Redacted";
 import type { ScaleAnswer } from "@aether/core/internal/cluster-rules/decide";
 import { isCloud, sizeMax, type Provider } from "@aether/core/internal/kernel/grammar";
-import { clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
+import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
 import { chooseAddresses, contextFor } from "../provision/identity.ts";
 import { readJournal, writeJournal, type Journal, type JournalNode, type Seed } from "../home/journal.ts";
 import { caFile, issueMember, openAuthority } from "../identity/pki.ts";

@@ -1,4 +1,4 @@
-import { clusterLabels } from "@aether/cloud/internal/labels";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { awaitDaemons, failIfEnded } from "../provision/provision.ts";
 import { readJournal, type Journal } from "../home/journal.ts";
 import { connectContext, contextOf, type Connection } from "../context/connection.ts";

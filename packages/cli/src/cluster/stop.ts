@@ -1,5 +1,5 @@
-import { byRole } from "@aether/cloud/internal/labels";
-import type { Instance } from "@aether/cloud/internal/provider";
+import { byRole } from "@aether/cloud/internal/contract/labels";
+import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { contextOf } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";
 import { exit, Failure } from "../shell/failure.ts";

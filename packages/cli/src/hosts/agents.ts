@@ -2,7 +2,7 @@
 import { make as redact } from "effect/Redacted";
 import { isAgentInstallation, nodeOf, type Installation } from "@aether/cloud/internal/hosts/installations";
 import { routeOf } from "@aether/cloud/internal/hosts/port-checks";
-import { agentLabels } from "@aether/cloud/internal/labels";
+import { agentLabels } from "@aether/cloud/internal/contract/labels";
 import { agentAddressOf, agentPortOf } from "@aether/core/internal/agent-protocol/endpoint";
 import { isMemberName } from "@aether/core/internal/agent/state";
 import type { Host } from "@aether/core/internal/config/hosts-settings";

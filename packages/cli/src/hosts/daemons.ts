@@ -2,8 +2,8 @@
 import { makeHostsProvider } from "@aether/cloud/internal/hosts";
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
 import { isAgentInstallation } from "@aether/cloud/internal/hosts/installations";
-import type { Instance } from "@aether/cloud/internal/provider";
-import { clusterLabels } from "@aether/cloud/internal/labels";
+import type { Instance } from "@aether/cloud/internal/contract/provider";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { dialOf, type Journal, type JournalNode } from "../home/journal.ts";
 import { awaitDaemons } from "../provision/provision.ts";
 import { sideBySide } from "../provider/side-by-side.ts";

@@ -1,11 +1,11 @@
 /** `aether cluster destroy` on hosts: removes what was installed. The machines stay as they were before. */
 import { rm } from "node:fs/promises";
-import { CloudFailure } from "@aether/cloud/internal/failure";
+import { CloudFailure } from "@aether/cloud/internal/contract/failure";
 import { asAnswer } from "@aether/cloud/internal/hosts/failure";
 import { nodeOf, type Installation } from "@aether/cloud/internal/hosts/installations";
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
 import { uninstaller } from "@aether/cloud/internal/hosts/scripts";
-import { carries, clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
+import { carries, clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
 import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { writeJournal, type Journal } from "../home/journal.ts";

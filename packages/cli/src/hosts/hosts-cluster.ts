@@ -1,6 +1,6 @@
 /** A running cluster on hosts, for commands that add, move and remove nodes. Whoever changes it holds the cluster's lock. */
 import { value as reveal } from "effect/Redacted";
-import { CloudFailure } from "@aether/cloud/internal/failure";
+import { CloudFailure } from "@aether/cloud/internal/contract/failure";
 import { asAnswer } from "@aether/cloud/internal/hosts/failure";
 import { isAgentInstallation, nodeOf, type Installation } from "@aether/cloud/internal/hosts/installations";
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";

@@ -2,7 +2,7 @@
 import { makeHostsProvider } from "@aether/cloud/internal/hosts";
 import { nodeOf } from "@aether/cloud/internal/hosts/installations";
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
-import type { CloudProvider } from "@aether/cloud/internal/provider";
+import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import type { Identity } from "../provision/identity.ts";
 import type { Provisioner } from "../provision/provisioner.ts";

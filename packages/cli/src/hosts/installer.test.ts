@@ -1,6 +1,6 @@
 import { make as redact, value as reveal } from "effect/Redacted";
 import { expect, it } from "vitest";
-import { bookKeys, specDigest } from "@aether/cloud/internal/derivation";
+import { bookKeys, specDigest } from "@aether/cloud/internal/contract/derivation";
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
 import { clusterFolder } from "../home/home.ts";
 import type { Journal, JournalNode } from "../home/journal.ts";

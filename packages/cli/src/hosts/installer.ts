@@ -1,12 +1,12 @@
 /** Makes nodes on hosts, with the files and the enrolment that a cloud's machine gets. */
 import { make as redact, type Redacted } from "effect/Redacted";
-import { bookKeys, specDigest } from "@aether/cloud/internal/derivation";
+import { bookKeys, specDigest } from "@aether/cloud/internal/contract/derivation";
 import type { Installation } from "@aether/cloud/internal/hosts/installations";
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
 import { plainLines } from "@aether/cloud/internal/hosts/program";
 import { writeFile } from "@aether/cloud/internal/hosts/scripts";
 import { readIfThere } from "@aether/cloud/internal/local/durable-file";
-import type { InstanceSpec } from "@aether/cloud/internal/provider";
+import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { quoted } from "@aether/core/internal/text/shell-quote";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";

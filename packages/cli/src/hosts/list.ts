@@ -1,5 +1,5 @@
 /** `aether host list`: the inventory, and what is installed on each host. */
-import type { Instance } from "@aether/cloud/internal/provider";
+import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { sideBySide } from "../provider/side-by-side.ts";
 import { contextOf } from "../context/connection.ts";
 import type { Run } from "../shell/command.ts";

@@ -1,5 +1,5 @@
 /** `aether node replace NODE`: the node keeps its name, and comes back as a new member on an empty disk. Interrupted, it resumes. */
-import { bookKeys } from "@aether/cloud/internal/derivation";
+import { bookKeys } from "@aether/cloud/internal/contract/derivation";
 import type { Installation } from "@aether/cloud/internal/hosts/installations";
 import type { JournalNode } from "../home/journal.ts";
 import { withClusterLock } from "../provider/local-cluster.ts";

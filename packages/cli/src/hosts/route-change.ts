@@ -1,5 +1,5 @@
 /** Changed routes are tried before members get them. Open connections hide a wrong one, and without a quorum it cannot be taken back. */
-import { CloudFailure } from "@aether/cloud/internal/failure";
+import { CloudFailure } from "@aether/cloud/internal/contract/failure";
 import { asAnswer } from "@aether/cloud/internal/hosts/failure";
 import { daemonOn, dialFrom, routeOf } from "@aether/cloud/internal/hosts/port-checks";
 import { apiPaths } from "@aether/core/internal/api/client-paths";

@@ -2,7 +2,7 @@
  * A cluster as it can be seen from here, now: every member is asked by itself and in parallel, so one that is dead, slow or of
  * another opinion is seen as such, and the picture is there even when none answers.
  */
-import type { Instance } from "@aether/cloud/internal/provider";
+import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { AgentSummary } from "@aether/core/internal/roster/summary";
 import type { MemberRelease } from "@aether/core/internal/upgrade/release";
@@ -187,7 +187,7 @@ async function localMembers(home: string, cluster: string): Promise<LocalKnowled
   }
   const { localProvider } = await import("../provider/local-cluster.ts");
   const { provider } = await import("../provider/provider-call.ts");
-  const { clusterLabels } = await import("@aether/cloud/internal/labels");
+  const { clusterLabels } = await import("@aether/cloud/internal/contract/labels");
   const folder = clusterFolder(home, cluster, journal.settings.dataDir);
   for (const instance of await provider(localProvider(cluster, folder).compute.list(clusterLabels(cluster)))) {
     const { name, address } = instance;

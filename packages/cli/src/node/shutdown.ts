@@ -1,5 +1,5 @@
 import { seconds } from "effect/Duration";
-import { clusterLabels } from "@aether/cloud/internal/labels";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { shortDigest } from "@aether/core/internal/artifact/names";
 import { readJournal, writeJournal, type Journal } from "../home/journal.ts";

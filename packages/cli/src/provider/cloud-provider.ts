@@ -1,6 +1,6 @@
 /** A cluster's provider where that is a cloud: with the credentials of whoever runs the command. */
-import { CloudFailure } from "@aether/cloud/internal/failure";
-import type { CloudProvider } from "@aether/cloud/internal/provider";
+import { CloudFailure } from "@aether/cloud/internal/contract/failure";
+import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import { processSeams, providerOf, type CloudSeams } from "@aether/cloud/internal/provider-of";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { failureOf } from "./provider-call.ts";

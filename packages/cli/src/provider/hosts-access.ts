@@ -1,7 +1,7 @@
 /** A cluster's hosts as this command reaches them: with the person's ssh, and their terminal for questions. */
 import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
-import { CloudFailure } from "@aether/cloud/internal/failure";
+import { CloudFailure } from "@aether/cloud/internal/contract/failure";
 import { HostInstances } from "@aether/cloud/internal/hosts/instances";
 import { Logins, type Terminal } from "@aether/cloud/internal/hosts/logins";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";

@@ -7,9 +7,9 @@ import type { CertificateIssuer } from "@aether/cloud/internal/certificates/issu
 import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { agentFoldersOf } from "@aether/cloud/internal/local/layout";
 import { isLock, takeLock } from "@aether/cloud/internal/local/lock";
-import { nodeLabels } from "@aether/cloud/internal/labels";
+import { nodeLabels } from "@aether/cloud/internal/contract/labels";
 import { makeLocalProvider } from "@aether/cloud/internal/local";
-import type { CloudProvider, InstanceSpec } from "@aether/cloud/internal/provider";
+import type { CloudProvider, InstanceSpec } from "@aether/cloud/internal/contract/provider";
 import { withoutUnsetKeys } from "@aether/core/internal/config/backup-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { endWorkIn } from "@aether/node/internal/configuration/agent-folder";

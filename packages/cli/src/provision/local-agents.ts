@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { make as redact } from "effect/Redacted";
-import { clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
-import type { CloudProvider, Instance } from "@aether/cloud/internal/provider";
+import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
+import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/provider";
 import { agentAddressOf } from "@aether/core/internal/agent-protocol/endpoint";
 import { RevokeAgent, ShutDownAgent } from "@aether/core/internal/agent/commands";
 import { isMemberName } from "@aether/core/internal/agent/state";

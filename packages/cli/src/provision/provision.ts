@@ -1,8 +1,8 @@
 /** Steps 3, 4, 6 and 7: is it possible here, is it there already, make it, start it. */
 import { open } from "node:fs/promises";
-import { clusterLabels } from "@aether/cloud/internal/labels";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { fatalSignalsLogged } from "@aether/cloud/internal/local/fatal-signal";
-import type { CloudProvider, Instance } from "@aether/cloud/internal/provider";
+import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/provider";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { instanceSpec } from "../provider/local-cluster.ts";
 import { provider } from "../provider/provider-call.ts";

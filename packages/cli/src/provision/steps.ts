@@ -1,7 +1,7 @@
 /** Runs the steps in order: progress for the operator, the journal for the next run, and an account of what stands when one fails. */
 import type { Redacted } from "effect/Redacted";
-import type { CloudProvider } from "@aether/cloud/internal/provider";
-import { clusterLabels } from "@aether/cloud/internal/labels";
+import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { provider, providerFor } from "../provider/provider-call.ts";
 import type { ClusterFolder } from "../home/home.ts";
 import { exit, Failure } from "../shell/failure.ts";

@@ -2,10 +2,10 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
-import { clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
+import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
 import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { releaseInstance } from "@aether/cloud/internal/local/release";
-import type { Instance } from "@aether/cloud/internal/provider";
+import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { FinishedRecovery } from "@aether/node/internal/recovery/recover-folder";
 import { contextFor } from "../provision/identity.ts";

@@ -1,5 +1,5 @@
 /** Members that run on this computer, told by their processes and by who has their data folders open. */
-import { clusterLabels } from "@aether/cloud/internal/labels";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { isFolderOpen } from "@aether/store/internal/log/open";
 import { localProvider } from "../provider/local-cluster.ts";
 import { provider } from "../provider/provider-call.ts";

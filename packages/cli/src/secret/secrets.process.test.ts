@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { lstatSync, readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { clusterLabels } from "@aether/cloud/internal/labels";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import { FakeVault } from "@aether/cloud/internal/testing/vault/fake";
 import type { WorkloadShown } from "@aether/core/internal/scheduler/shapes";

@@ -1,7 +1,7 @@
 /** Members of 0.1.0 on this computer: the command writes their folder of releases, and restarts them with its own aetherd. */
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { clusterLabels } from "@aether/cloud/internal/labels";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { firstRelease, firstReleaseId } from "@aether/core/internal/upgrade/versions";
 import { runProgram } from "@aether/node/internal/release/archive";
 import { nothingSelected, ReleaseFolder } from "@aether/node/internal/release/folder";

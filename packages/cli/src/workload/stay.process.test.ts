@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { clusterLabels } from "@aether/cloud/internal/labels";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { awaitEnd, signalProcess } from "@aether/cloud/internal/local/process-table";
 import type { WorkloadShown } from "@aether/core/internal/scheduler/shapes";
 import { Launcher } from "@aether/node/internal/agent/runtime/launcher";

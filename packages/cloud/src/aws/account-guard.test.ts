@@ -1,6 +1,6 @@
 import { runPromiseExit } from "effect/Effect";
 import { describe, expect, it } from "vitest";
-import { clusterLabels } from "../labels.ts";
+import { clusterLabels } from "../contract/labels.ts";
 import { fakeDefaults } from "../testing/aws/fake.ts";
 import { cluster, makeAwsWorld } from "../testing/aws/world.ts";
 import { directTransport } from "../testing/http-fake.ts";

@@ -1,7 +1,7 @@
 /** With credentials of another account a cluster's machines look as if there were none: then nothing is made, and nothing called gone. */
 import { flatMap, type Effect } from "effect/Effect";
-import { asEffect } from "../failure.ts";
-import type { CloudError, Compute } from "../provider.ts";
+import { asEffect } from "../contract/failure.ts";
+import type { CloudError, Compute } from "../contract/provider.ts";
 import { fault } from "./failure.ts";
 import type { Sts } from "./sts.ts";
 

@@ -3,7 +3,7 @@ import { value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
 import type { ApiClient } from "../http/api-client.ts";
 import { ignoreBody, sparseJsonReader } from "../http/json.ts";
-import type { Labels } from "../provider.ts";
+import type { Labels } from "../contract/provider.ts";
 import { jsonCaller, protocol } from "./wire.ts";
 
 const Record_ = Schema.Struct({ Name: Schema.String, Type: Schema.String, Value: Schema.String });

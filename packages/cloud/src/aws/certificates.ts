@@ -3,12 +3,12 @@
  * must put there; keys never leave ACM, so they serve the vendor's load balancers only.
  */
 import { createHash } from "node:crypto";
-import { asEffect } from "../failure.ts";
+import { asEffect } from "../contract/failure.ts";
 import type { Clock } from "../http/clock.ts";
-import { inTurns } from "../in-turns.ts";
-import { carries, labelFault, labelKeys } from "../labels.ts";
-import { pollUntil } from "../polling.ts";
-import type { Certificates, CertificateState, DnsRecord, Labels, ManagedCertificate } from "../provider.ts";
+import { inTurns } from "../contract/in-turns.ts";
+import { carries, labelFault, labelKeys } from "../contract/labels.ts";
+import { pollUntil } from "../contract/polling.ts";
+import type { Certificates, CertificateState, DnsRecord, Labels, ManagedCertificate } from "../contract/provider.ts";
 import type { Acm, AcmCertificate, ImportRequest } from "./acm.ts";
 import { failedAs, fault } from "./failure.ts";
 

@@ -1,13 +1,22 @@
 /** Instances on EC2. Nothing is remembered between calls: what is true is asked of the vendor each time. */
 import { createHash } from "node:crypto";
 import { millis, toMillis } from "effect/Duration";
-import { adoptionFault } from "../adoption.ts";
-import { bookedLabels, bookKeysIn, cloudSpecFault, instanceName } from "../derivation.ts";
-import { asEffect, CloudFailure } from "../failure.ts";
+import { adoptionFault } from "../contract/adoption.ts";
+import { bookedLabels, bookKeysIn, cloudSpecFault, instanceName } from "../contract/derivation.ts";
+import { asEffect, CloudFailure } from "../contract/failure.ts";
 import type { Clock } from "../http/clock.ts";
-import { applyLabels, clusterLabels, labelFault, labelKeys, patchFault } from "../labels.ts";
-import { pollUntil } from "../polling.ts";
-import type { Compute, Instance, InstanceId, InstanceSpec, InstanceState, LabelPatch, Labels, PowerAction } from "../provider.ts";
+import { applyLabels, clusterLabels, labelFault, labelKeys, patchFault } from "../contract/labels.ts";
+import { pollUntil } from "../contract/polling.ts";
+import type {
+  Compute,
+  Instance,
+  InstanceId,
+  InstanceSpec,
+  InstanceState,
+  LabelPatch,
+  Labels,
+  PowerAction,
+} from "../contract/provider.ts";
 import type { Ec2, Ec2Instance, RunInstance } from "./ec2.ts";
 import { failedAs, fault } from "./failure.ts";
 import type { Images } from "./images.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { defaultTransportLimits, makeHttpTransport } from "../http/http-transport.ts";
-import type { CloudError, CloudProvider } from "../provider.ts";
+import type { CloudError, CloudProvider } from "../contract/provider.ts";
 import { fakeDefaults } from "../testing/aws/fake.ts";
 import { makeAwsWorld, type AwsWorld } from "../testing/aws/world.ts";
 import { serveFake } from "../testing/http-fake.ts";

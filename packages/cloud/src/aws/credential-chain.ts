@@ -4,7 +4,7 @@
  * one; a fault in it is not passed over. A profile that was chosen by name for this cluster comes before the environment.
  */
 import { make as redact } from "effect/Redacted";
-import { CloudFailure } from "../failure.ts";
+import { CloudFailure } from "../contract/failure.ts";
 import { makeExpiring, type Fetched } from "../http/expiring.ts";
 import { credentialsFrom, fixedCredentials, type AwsCredentials, type CredentialSource } from "./credentials.ts";
 import { failedAs, fault } from "./failure.ts";

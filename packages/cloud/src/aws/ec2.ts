@@ -4,7 +4,7 @@
  */
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import type { ApiClient } from "../http/api-client.ts";
-import type { Labels } from "../provider.ts";
+import type { Labels } from "../contract/provider.ts";
 import { formCaller, protocol, type FormCaller, type Params } from "./wire.ts";
 import type { XmlNode } from "./xml.ts";
 

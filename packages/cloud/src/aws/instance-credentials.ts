@@ -5,7 +5,7 @@
 import { readFile } from "node:fs/promises";
 import { make as redact, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
-import type { Without } from "../failure.ts";
+import type { Without } from "../contract/failure.ts";
 import { makeApiClient, type ApiClient } from "../http/api-client.ts";
 import type { Clock, Random } from "../http/clock.ts";
 import { isLoopback, isMetadataHost, metadataFrom } from "../http/endpoints.ts";

@@ -1,7 +1,7 @@
 /** An instance of EC2's as one of ours. */
-import { bookKeys, withoutBook } from "../derivation.ts";
-import { carries, clusterLabels, labelKeys } from "../labels.ts";
-import type { Instance, InstanceId, InstanceState } from "../provider.ts";
+import { bookKeys, withoutBook } from "../contract/derivation.ts";
+import { carries, clusterLabels, labelKeys } from "../contract/labels.ts";
+import type { Instance, InstanceId, InstanceState } from "../contract/provider.ts";
 import type { Ec2Instance } from "./ec2.ts";
 
 /** What exists; what is `terminated` stays in lists for an hour and is gone all the same. */

@@ -7,7 +7,7 @@ import { seconds } from "effect/Duration";
 import { runPromise } from "effect/Effect";
 import { beforeAll, describe, expect, it } from "vitest";
 import type { HttpRequest } from "../http/transport.ts";
-import { clusterLabels } from "../labels.ts";
+import { clusterLabels } from "../contract/labels.ts";
 import { edgePem } from "../testing/edge-pem.ts";
 import type { FaultPlan } from "../testing/http-fake.ts";
 import { actionOf, modelOf, serviceOf } from "../testing/aws/front.ts";

@@ -1,7 +1,7 @@
 import { runPromise } from "effect/Effect";
 import { afterEach, describe, expect, it } from "vitest";
-import type { JudgedMachine } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
+import type { JudgedMachine } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
 import { deprecatedDebian } from "../testing/aws/catalogue.ts";
 import { fakeDefaults } from "../testing/aws/fake.ts";
 import { makeAwsWorld, type AwsWorld } from "../testing/aws/world.ts";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { value as reveal } from "effect/Redacted";
 import { afterAll, describe, expect, it } from "vitest";
-import { CloudFailure } from "../failure.ts";
+import { CloudFailure } from "../contract/failure.ts";
 import { parseIni } from "./ini.ts";
 import { loadProfiles, planOf, type Plan } from "./profiles.ts";
 

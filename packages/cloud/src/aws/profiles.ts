@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import type { CloudFailure } from "../failure.ts";
+import type { CloudFailure } from "../contract/failure.ts";
 import { keysOf, type AwsCredentials, type Environment } from "./credentials.ts";
 import { fault } from "./failure.ts";
 import { parseIni, type Section } from "./ini.ts";

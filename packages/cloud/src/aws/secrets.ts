@@ -1,8 +1,8 @@
 /** `${secrets:path@version#field}` from Secrets Manager: the path is the secret's name, the version its VersionId or its stage. */
 import { make as redact, value as reveal } from "effect/Redacted";
-import { asEffect, CloudFailure } from "../failure.ts";
-import { inTurns } from "../in-turns.ts";
-import type { CloudError, SecretRef, Secrets, SecretValue } from "../provider.ts";
+import { asEffect, CloudFailure } from "../contract/failure.ts";
+import { inTurns } from "../contract/in-turns.ts";
+import type { CloudError, SecretRef, Secrets, SecretValue } from "../contract/provider.ts";
 import { fieldOf, secretPathGrammar } from "../secrets/secret-field.ts";
 import { meaningOfCode } from "./errors.ts";
 import { fault } from "./failure.ts";

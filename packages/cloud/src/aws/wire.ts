@@ -3,7 +3,7 @@
  * their lists and in the element around an answer), and JSON. Names are the vendor's, checked against its service models.
  */
 import type { Redacted } from "effect/Redacted";
-import { CloudFailure } from "../failure.ts";
+import { CloudFailure } from "../contract/failure.ts";
 import type { ApiCall, ApiClient, Reading } from "../http/api-client.ts";
 import type { HttpResponse } from "../http/transport.ts";
 import { parseAnswer, type XmlNode } from "./xml.ts";

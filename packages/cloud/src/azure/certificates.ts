@@ -3,10 +3,10 @@
  * deleted is kept for the vault's own time, and its name with it.
  */
 import { X509Certificate } from "node:crypto";
-import { asEffect, CloudFailure } from "../failure.ts";
-import { inTurns } from "../in-turns.ts";
-import { carries, labelFault, labelKeys } from "../labels.ts";
-import type { Certificates, Labels, ManagedCertificate } from "../provider.ts";
+import { asEffect, CloudFailure } from "../contract/failure.ts";
+import { inTurns } from "../contract/in-turns.ts";
+import { carries, labelFault, labelKeys } from "../contract/labels.ts";
+import type { Certificates, Labels, ManagedCertificate } from "../contract/provider.ts";
 import { failedAs, fault } from "./failure.ts";
 import { vaultNameGrammar, type CertificatePolicy, type Vault, type VaultCertificate } from "./vault.ts";
 

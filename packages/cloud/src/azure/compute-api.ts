@@ -1,8 +1,8 @@
 /** Azure's machines, their cards, addresses and tags: one function for each call that the provider makes. */
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
-import { CloudFailure } from "../failure.ts";
+import { CloudFailure } from "../contract/failure.ts";
 import { ignoreBody, sparseJsonReader } from "../http/json.ts";
-import type { Labels } from "../provider.ts";
+import type { Labels } from "../contract/provider.ts";
 import { nothing, type Rest, type Pending } from "./rest.ts";
 import type { CreateMachine } from "./create-body.ts";
 import { failedAs } from "./failure.ts";

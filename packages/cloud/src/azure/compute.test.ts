@@ -3,8 +3,8 @@ import { flip, runPromise, type Effect } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { HttpResponse, Transport } from "../http/transport.ts";
-import { clusterLabels, nodeLabels } from "../labels.ts";
-import type { CloudError, CloudProvider, Instance, MachineSpec } from "../provider.ts";
+import { clusterLabels, nodeLabels } from "../contract/labels.ts";
+import type { CloudError, CloudProvider, Instance, MachineSpec } from "../contract/provider.ts";
 import { sweepInstances } from "../sweep.ts";
 import { reader, type FakeAzureOptions } from "../testing/azure/fake.ts";
 import {

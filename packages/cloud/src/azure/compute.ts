@@ -1,13 +1,13 @@
 /** Instances on Azure. Nothing is remembered between calls: what is true is asked of the vendor each time. */
 import { millis, toMillis } from "effect/Duration";
-import { adoptionFault } from "../adoption.ts";
-import { awaitInstance } from "../await-state.ts";
-import { bookKeysIn } from "../derivation.ts";
-import { asEffect, CloudFailure } from "../failure.ts";
+import { adoptionFault } from "../contract/adoption.ts";
+import { awaitInstance } from "../contract/await-state.ts";
+import { bookKeysIn } from "../contract/derivation.ts";
+import { asEffect, CloudFailure } from "../contract/failure.ts";
 import type { Clock } from "../http/clock.ts";
-import { applyLabels, carries, labelFault, patchFault } from "../labels.ts";
-import { pollUntil } from "../polling.ts";
-import type { Compute, Instance, InstanceId, InstanceSpec, InstanceState, LabelPatch, Labels } from "../provider.ts";
+import { applyLabels, carries, labelFault, patchFault } from "../contract/labels.ts";
+import { pollUntil } from "../contract/polling.ts";
+import type { Compute, Instance, InstanceId, InstanceSpec, InstanceState, LabelPatch, Labels } from "../contract/provider.ts";
 import type { Rest } from "./rest.ts";
 import type { ComputeApi } from "./compute-api.ts";
 import { createBody, type CreateMachine, type Place } from "./create-body.ts";

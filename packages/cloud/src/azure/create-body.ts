@@ -1,7 +1,7 @@
 /** What a new virtual machine is to be, in the vendor's words: machine, disk, card and public address in one call. */
 import { createHash } from "node:crypto";
-import { bookedLabels, cloudSpecFault, instanceName } from "../derivation.ts";
-import type { InstanceSpec, Labels, MachineSpec } from "../provider.ts";
+import { bookedLabels, cloudSpecFault, instanceName } from "../contract/derivation.ts";
+import type { InstanceSpec, Labels, MachineSpec } from "../contract/provider.ts";
 import { fault } from "./failure.ts";
 
 /** The body of PUT virtualMachines, but for the user data. Everything that is made with it is deleted with it. */

@@ -3,8 +3,16 @@ import { millis, seconds } from "effect/Duration";
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { value as reveal } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { clusterLabels } from "../labels.ts";
-import type { Certificates, CloudError, CloudProvider, Instance, InstanceId, LoadBalancers, Secrets } from "../provider.ts";
+import { clusterLabels } from "../contract/labels.ts";
+import type {
+  Certificates,
+  CloudError,
+  CloudProvider,
+  Instance,
+  InstanceId,
+  LoadBalancers,
+  Secrets,
+} from "../contract/provider.ts";
 import { callName } from "../testing/azure/call-name.ts";
 import { operator, type FakeAzureOptions } from "../testing/azure/fake.ts";
 import { azureSpec, cluster, makeAzureWorld, ticket, type AzureWorld } from "../testing/azure/world.ts";

@@ -1,6 +1,6 @@
 /** What Azure's refusals mean: Resource Manager, Key Vault and the directory. The code decides, the status only where there is no code. */
 import { millis } from "effect/Duration";
-import type { Without } from "../failure.ts";
+import type { Without } from "../contract/failure.ts";
 import { parseJson } from "../http/json.ts";
 import { retryAfterMs } from "../http/retry.ts";
 import type { HttpResponse } from "../http/transport.ts";

@@ -1,5 +1,5 @@
-import { CloudFailure, type Without } from "../failure.ts";
-import type { CloudError } from "../provider.ts";
+import { CloudFailure, type Without } from "../contract/failure.ts";
+import type { CloudError } from "../contract/provider.ts";
 
 /** A failure of the Azure provider. */
 export const fault = (error: Without<"provider">): CloudFailure => new CloudFailure({ provider: "azure", ...error });

@@ -5,10 +5,10 @@ import { seconds } from "effect/Duration";
 import { runPromise } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import { beforeAll, describe, expect, it } from "vitest";
-import { bookedLabels } from "../derivation.ts";
+import { bookedLabels } from "../contract/derivation.ts";
 import type { HttpRequest } from "../http/transport.ts";
-import { clusterLabels } from "../labels.ts";
-import type { InstanceSpec, MachineSpec } from "../provider.ts";
+import { clusterLabels } from "../contract/labels.ts";
+import type { InstanceSpec, MachineSpec } from "../contract/provider.ts";
 import { azureSpec, cluster, preflightCases, makeAzureWorld } from "../testing/azure/world.ts";
 import { edgePem } from "../testing/edge-pem.ts";
 

@@ -1,9 +1,9 @@
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import { describe, expect, it } from "vitest";
-import { clusterLabels } from "../labels.ts";
-import { passed, refused } from "../preflight.ts";
-import type { CloudError, CloudProvider } from "../provider.ts";
+import { clusterLabels } from "../contract/labels.ts";
+import { passed, refused } from "../contract/preflight.ts";
+import type { CloudError, CloudProvider } from "../contract/provider.ts";
 import { operator, place, type FakeAzureOptions } from "../testing/azure/fake.ts";
 import { principalCertificate, principalKey } from "../testing/azure/principal-pem.ts";
 import { azureSpec, cluster, makeAzureWorld, secretOf } from "../testing/azure/world.ts";

@@ -5,7 +5,7 @@
 import { createHash, createPrivateKey, randomUUID, X509Certificate, type KeyObject } from "node:crypto";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
-import { CloudFailure } from "../failure.ts";
+import { CloudFailure } from "../contract/failure.ts";
 import { makeApiClient, type ApiCall, type ApiClient } from "../http/api-client.ts";
 import { endpointsFrom, metadataFrom } from "../http/endpoints.ts";
 import { makeExpiring, type Expiring } from "../http/expiring.ts";

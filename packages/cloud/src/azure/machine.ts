@@ -1,7 +1,7 @@
 /** A virtual machine of Azure's as an instance of ours. */
-import { bookKeys, withoutBook } from "../derivation.ts";
-import { carries, clusterLabels, labelKeys } from "../labels.ts";
-import type { Instance, InstanceId, InstanceState } from "../provider.ts";
+import { bookKeys, withoutBook } from "../contract/derivation.ts";
+import { carries, clusterLabels, labelKeys } from "../contract/labels.ts";
+import type { Instance, InstanceId, InstanceState } from "../contract/provider.ts";
 import type { Card, Machine } from "./shapes.ts";
 
 /** Public addresses by the lower-case ids of their resources, where a card tells only the id. */

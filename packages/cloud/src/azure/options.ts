@@ -3,8 +3,8 @@ import type { Clock, Random } from "../http/clock.ts";
 import type { RateLimiter, RateLimits } from "../http/rate-limiter.ts";
 import type { RetryPolicy } from "../http/retry.ts";
 import type { Transport } from "../http/transport.ts";
-import type { PreflightRequest } from "../preflight.ts";
-import type { MachineSpec } from "../provider.ts";
+import type { PreflightRequest } from "../contract/preflight.ts";
+import type { MachineSpec } from "../contract/provider.ts";
 import type { AzureCredentials } from "./credentials.ts";
 
 /** What preflight looks for. */

@@ -2,7 +2,7 @@
  * Power of a machine. The vendor's own "stopped" keeps the host and bills for it, so a stop of ours goes on to give the host back.
  * Interrupted in between it shows as failed, and doing it again finishes it.
  */
-import type { PowerAction } from "../provider.ts";
+import type { PowerAction } from "../contract/provider.ts";
 import type { PowerVerb } from "./compute-api.ts";
 import type { ComputeParts } from "./compute.ts";
 import { fault } from "./failure.ts";

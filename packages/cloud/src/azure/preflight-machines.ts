@@ -1,8 +1,8 @@
 /** What preflight says of zones, sizes, quotas and images: each judged by itself, with what the vendor has instead. */
-import { asked, seen } from "../asked.ts";
-import { nearestNames, nearestOffers, sizeText } from "../nearest-offer.ts";
-import { distinct, passed, refused, warned } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
+import { asked, seen } from "../contract/asked.ts";
+import { nearestNames, nearestOffers, sizeText } from "../contract/nearest-offer.ts";
+import { distinct, passed, refused, warned } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
 import { imageReference, zoneNumber } from "./create-body.ts";
 import { readerHint, type Place } from "./preflight-parts.ts";
 import type { Image, Sku } from "./shapes.ts";

@@ -1,8 +1,8 @@
 /** What preflight says of the network: is it there, may machines be put into it, do the nodes' port and the way out lead through. */
-import { asked, seen, type Asked } from "../asked.ts";
-import { nearestNames } from "../nearest-offer.ts";
-import { distinct, passed, refused, warned } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
+import { asked, seen, type Asked } from "../contract/asked.ts";
+import { nearestNames } from "../contract/nearest-offer.ts";
+import { distinct, passed, refused, warned } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
 import { resourceId, subnetId } from "./create-body.ts";
 import { assign, isPermitted, nameOf, readerHint, type Place } from "./preflight-parts.ts";
 import type { SecurityGroup, SecurityRule, Subnet } from "./shapes.ts";

@@ -1,8 +1,8 @@
 /** What preflight says of a cluster on Azure before the first machine is made, and which way out it names. */
 import { runPromise } from "effect/Effect";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { verdictOf } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
+import { verdictOf } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
 import { operator, place, reader, type FakeAzureOptions } from "../testing/azure/fake.ts";
 import { azureMachine, makeAzureWorld, noFaults, secretOf, type AzureWorld } from "../testing/azure/world.ts";
 import type { AzureOptions, WantedMachine } from "./options.ts";

@@ -1,10 +1,10 @@
 /** Could the cluster's machines be made with these credentials, in these zones, of these sizes, in this network: asked without making one. */
-import { asked } from "../asked.ts";
+import { asked } from "../contract/asked.ts";
 import type { Reading } from "../http/api-client.ts";
 import { sparseJsonReader } from "../http/json.ts";
 import type { HttpResponse } from "../http/transport.ts";
-import { distinct, passed, refused, warned } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
+import { distinct, passed, refused, warned } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
 import { versions } from "./compute-api.ts";
 import { resourceId } from "./create-body.ts";
 import { failedAs } from "./failure.ts";

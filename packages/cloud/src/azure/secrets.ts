@@ -1,5 +1,5 @@
 /** Secrets from Key Vault. Its names have letters, digits and hyphens only: a slash of the path becomes a hyphen. */
-import type { Secrets } from "../provider.ts";
+import type { Secrets } from "../contract/provider.ts";
 import { namedSecrets } from "../secrets/named-secrets.ts";
 import { vaultNameGrammar, type Vault } from "./vault.ts";
 

@@ -2,7 +2,7 @@
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
 import { sparseJsonReader } from "../http/json.ts";
-import type { Labels } from "../provider.ts";
+import type { Labels } from "../contract/provider.ts";
 import { fault } from "./failure.ts";
 import { nothing, type Rest } from "./rest.ts";
 

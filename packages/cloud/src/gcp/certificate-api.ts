@@ -2,7 +2,7 @@
 import type { Redacted } from "effect/Redacted";
 import type { ApiCall, ApiClient } from "../http/api-client.ts";
 import { jsonBody, jsonReader } from "../http/json.ts";
-import type { Labels } from "../provider.ts";
+import type { Labels } from "../contract/provider.ts";
 import { allPages } from "./paging.ts";
 import { fault } from "./failure.ts";
 import * as shapes from "./shapes.ts";

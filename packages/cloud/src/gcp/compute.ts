@@ -1,12 +1,12 @@
 /** Instances on Compute Engine. Nothing is remembered between calls: what is true is asked of the vendor each time. */
 import { millis, toMillis } from "effect/Duration";
-import { adoptionFault } from "../adoption.ts";
-import { awaitInstance } from "../await-state.ts";
-import { bookKeysIn } from "../derivation.ts";
-import { asEffect, CloudFailure } from "../failure.ts";
-import { applyLabels, clusterLabels, labelFault, labelKeys, patchFault } from "../labels.ts";
-import { pollUntil } from "../polling.ts";
-import type { Compute, Instance, InstanceId, InstanceSpec, InstanceState, LabelPatch, Labels } from "../provider.ts";
+import { adoptionFault } from "../contract/adoption.ts";
+import { awaitInstance } from "../contract/await-state.ts";
+import { bookKeysIn } from "../contract/derivation.ts";
+import { asEffect, CloudFailure } from "../contract/failure.ts";
+import { applyLabels, clusterLabels, labelFault, labelKeys, patchFault } from "../contract/labels.ts";
+import { pollUntil } from "../contract/polling.ts";
+import type { Compute, Instance, InstanceId, InstanceSpec, InstanceState, LabelPatch, Labels } from "../contract/provider.ts";
 import { absentAsNull, fault } from "./failure.ts";
 import { describeInstance, isMeantOff, labelsOf } from "./instance.ts";
 import { known, own, relabel, type ComputeParts } from "./owned.ts";

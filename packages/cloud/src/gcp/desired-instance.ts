@@ -1,8 +1,8 @@
 /** A desired instance, in the form of the vendor's API. */
 import { value as reveal } from "effect/Redacted";
-import { bookedLabels, cloudSpecFault, instanceName } from "../derivation.ts";
-import type { CloudFailure } from "../failure.ts";
-import type { InstanceSpec, MachineSpec } from "../provider.ts";
+import { bookedLabels, cloudSpecFault, instanceName } from "../contract/derivation.ts";
+import type { CloudFailure } from "../contract/failure.ts";
+import type { InstanceSpec, MachineSpec } from "../contract/provider.ts";
 import type { InsertInstance } from "./compute-api.ts";
 import { diskTypeFor } from "./disks.ts";
 import { fault } from "./failure.ts";

@@ -3,8 +3,8 @@ import { seconds } from "effect/Duration";
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { value as reveal } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { clusterLabels } from "../labels.ts";
-import type { CloudError, CloudProvider, Instance } from "../provider.ts";
+import { clusterLabels } from "../contract/labels.ts";
+import type { CloudError, CloudProvider, Instance } from "../contract/provider.ts";
 import { cluster, gcpSpec, machine, makeGcpWorld, zones, type GcpWorld } from "../testing/gcp/world.ts";
 import { crc32c } from "./crc32c.ts";
 

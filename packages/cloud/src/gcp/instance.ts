@@ -1,7 +1,7 @@
 /** A virtual machine of Google's as an instance of ours. */
-import { bookKeys, withoutBook } from "../derivation.ts";
-import { carries, clusterLabels, labelKeys } from "../labels.ts";
-import type { Instance, InstanceId, InstanceState, Labels } from "../provider.ts";
+import { bookKeys, withoutBook } from "../contract/derivation.ts";
+import { carries, clusterLabels, labelKeys } from "../contract/labels.ts";
+import type { Instance, InstanceId, InstanceState, Labels } from "../contract/provider.ts";
 import type { Place } from "./compute-api.ts";
 import { lastPart, type GcpInstance } from "./shapes.ts";
 

@@ -6,10 +6,10 @@
  * that is asked for here is emulated: an endpoint is taken out, gets nothing new, and we wait.
  */
 import { toMillis } from "effect/Duration";
-import { asEffect } from "../failure.ts";
+import { asEffect } from "../contract/failure.ts";
 import type { Clock, Random } from "../http/clock.ts";
-import { carries, labelFault, labelKeys } from "../labels.ts";
-import type { InstanceId, Labels, LbTarget, LoadBalancers, TargetHealth } from "../provider.ts";
+import { carries, labelFault, labelKeys } from "../contract/labels.ts";
+import type { InstanceId, Labels, LbTarget, LoadBalancers, TargetHealth } from "../contract/provider.ts";
 import type { ComputeApi } from "./compute-api.ts";
 import { absentAsNull, failedAs, fault } from "./failure.ts";
 import { idOf, labelsOf, partsOf, type GcpId } from "./instance.ts";

@@ -3,7 +3,7 @@ import { seconds } from "effect/Duration";
 import { runPromise } from "effect/Effect";
 import { beforeAll, describe, expect, it } from "vitest";
 import type { HttpRequest } from "../http/transport.ts";
-import { clusterLabels } from "../labels.ts";
+import { clusterLabels } from "../contract/labels.ts";
 import { edgePem } from "../testing/edge-pem.ts";
 import { checkGcpRequest, checkGcpResponse, gcpModel, gcpSlice, seenRequest, type SeenRequest } from "../testing/gcp/model.ts";
 import { gcpOperations } from "../testing/gcp/operations.ts";

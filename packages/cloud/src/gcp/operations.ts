@@ -4,7 +4,7 @@
  */
 import { millis } from "effect/Duration";
 import type { Clock } from "../http/clock.ts";
-import { pollUntil } from "../polling.ts";
+import { pollUntil } from "../contract/polling.ts";
 import type { ComputeApi } from "./compute-api.ts";
 import { classifyOperation } from "./errors.ts";
 import { failedAs, fault } from "./failure.ts";

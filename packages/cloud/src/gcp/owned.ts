@@ -1,7 +1,7 @@
 /** What all that Aether does with an instance on Compute Engine shares: to find it by its id, to know whose it is, to change its labels. */
-import { CloudFailure } from "../failure.ts";
+import { CloudFailure } from "../contract/failure.ts";
 import type { Clock, Random } from "../http/clock.ts";
-import type { InstanceId, Labels } from "../provider.ts";
+import type { InstanceId, Labels } from "../contract/provider.ts";
 import type { ComputeApi } from "./compute-api.ts";
 import { isConditionUnmet } from "./errors.ts";
 import { absentAsNull, fault } from "./failure.ts";

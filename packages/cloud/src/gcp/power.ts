@@ -6,9 +6,9 @@
  * forbidden, and there is no harder stop: both ways of stopping are the same call.
  */
 import { millis } from "effect/Duration";
-import { bookKeys } from "../derivation.ts";
-import { pollUntil } from "../polling.ts";
-import type { PowerAction } from "../provider.ts";
+import { bookKeys } from "../contract/derivation.ts";
+import { pollUntil } from "../contract/polling.ts";
+import type { PowerAction } from "../contract/provider.ts";
 import type { PowerCall } from "./compute-api.ts";
 import { fault } from "./failure.ts";
 import { relabel, type ComputeParts } from "./owned.ts";

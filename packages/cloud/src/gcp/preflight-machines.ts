@@ -1,8 +1,8 @@
 /** What preflight says of zones, machine types, images, disks and quotas: each judged by itself, with what the vendor has instead. */
-import { nearestNames, nearestOffers, sizeText } from "../nearest-offer.ts";
-import { distinct, passed, refused, warned } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
-import { asked, seen, type Asked } from "../asked.ts";
+import { nearestNames, nearestOffers, sizeText } from "../contract/nearest-offer.ts";
+import { distinct, passed, refused, warned } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
+import { asked, seen, type Asked } from "../contract/asked.ts";
 import { diskTypeFor, refusesDisk } from "./disks.ts";
 import { roleHint, type Place } from "./preflight-parts.ts";
 import { lastPart, type GcpImage, type MachineType, type RegionShape } from "./shapes.ts";

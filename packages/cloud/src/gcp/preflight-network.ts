@@ -1,8 +1,8 @@
 /** What preflight says of the network: is it there, may machines be put into it, do the nodes' port and the way out lead through. */
-import { nearestNames } from "../nearest-offer.ts";
-import { distinct, passed, refused, warned } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
-import { asked, seen } from "../asked.ts";
+import { nearestNames } from "../contract/nearest-offer.ts";
+import { distinct, passed, refused, warned } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
+import { asked, seen } from "../contract/asked.ts";
 import { memberOf, roleHint, type Place } from "./preflight-parts.ts";
 import { lastPart, type Firewall, type Subnet } from "./shapes.ts";
 

@@ -1,5 +1,5 @@
 /** What the parts of preflight are given. */
-import type { MachineSpec } from "../provider.ts";
+import type { MachineSpec } from "../contract/provider.ts";
 import type { CatalogApi } from "./catalog-api.ts";
 import type { GcpSession } from "./session.ts";
 

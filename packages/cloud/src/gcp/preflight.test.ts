@@ -1,8 +1,8 @@
 /** What preflight says of a cluster on Google Cloud before the first machine is made, and which way out it names. */
 import { runPromise } from "effect/Effect";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { verdictOf } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
+import { verdictOf } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
 import { region, type FakeGcpOptions } from "../testing/gcp/fake.ts";
 import { networkUrl } from "../testing/gcp/project.ts";
 import { machine, makeGcpWorld, noFaults, zones, type GcpClientOptions, type GcpWorld } from "../testing/gcp/world.ts";

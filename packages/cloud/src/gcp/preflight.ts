@@ -1,8 +1,8 @@
 /** Could the cluster's instances be made as whom we are, in these zones, of these sizes, in this network: asked without making one. */
-import { distinct, passed, refused, warned } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
-import { nearestNames } from "../nearest-offer.ts";
-import { asked, seen } from "../asked.ts";
+import { distinct, passed, refused, warned } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
+import { nearestNames } from "../contract/nearest-offer.ts";
+import { asked, seen } from "../contract/asked.ts";
 import { projectOfAccount } from "./catalog-api.ts";
 import { machineChecks } from "./preflight-machines.ts";
 import { networkChecks } from "./preflight-network.ts";

@@ -1,8 +1,8 @@
 /** Google's `requestId`: the same one twice is one request, whatever was lost in between. */
 import { createHash } from "node:crypto";
 import type { Random } from "../http/clock.ts";
-import { labelKeys } from "../labels.ts";
-import type { InstanceSpec } from "../provider.ts";
+import { labelKeys } from "../contract/labels.ts";
+import type { InstanceSpec } from "../contract/provider.ts";
 
 /** RFC 9562, 5.5: by SHA-1 from a name space and a name. */
 export function uuidV5(namespace: string, name: string): string {

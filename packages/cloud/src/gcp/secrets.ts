@@ -5,7 +5,7 @@
 import { make as redact } from "effect/Redacted";
 import type { ApiClient, Reading } from "../http/api-client.ts";
 import { jsonReader } from "../http/json.ts";
-import type { Secrets, SecretValue } from "../provider.ts";
+import type { Secrets, SecretValue } from "../contract/provider.ts";
 import { namedSecrets } from "../secrets/named-secrets.ts";
 import { crc32c } from "./crc32c.ts";
 import { fault } from "./failure.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { CloudFailure } from "../failure.ts";
+import { CloudFailure } from "../contract/failure.ts";
 import { VirtualClock } from "../testing/virtual-clock.ts";
 import { makeActionWaiter } from "./actions.ts";
 import type { HetznerApi } from "./api.ts";

@@ -3,7 +3,7 @@ import { value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
 import type { ApiCall, ApiClient } from "../http/api-client.ts";
 import { ignoreBody, jsonBody, jsonReader } from "../http/json.ts";
-import type { Labels } from "../provider.ts";
+import type { Labels } from "../contract/provider.ts";
 import { allPages, pageOf, perPage, type Query } from "./pages.ts";
 import { ActionShape, BalancerShape, CertificateShape, ServerShape } from "./shapes.ts";
 import type { Action, Balancer, HetznerCertificate, Server } from "./shapes.ts";

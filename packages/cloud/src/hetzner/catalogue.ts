@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import type { ApiCall, ApiClient } from "../http/api-client.ts";
 import { jsonReader } from "../http/json.ts";
-import type { MachinePrices } from "../provider.ts";
+import type { MachinePrices } from "../contract/provider.ts";
 import { allPages, pageOf, perPage, type Query } from "./pages.ts";
 
 const Id = Schema.Int;

@@ -1,13 +1,22 @@
 /** Instances on Hetzner. Nothing is remembered between calls: what is true is asked of the vendor each time. */
 import { millis, toMillis } from "effect/Duration";
-import { adoptionFault } from "../adoption.ts";
-import { awaitInstance } from "../await-state.ts";
-import { bookedLabels, bookKeys, bookKeysIn, cloudSpecFault, instanceName } from "../derivation.ts";
-import { asEffect, CloudFailure } from "../failure.ts";
+import { adoptionFault } from "../contract/adoption.ts";
+import { awaitInstance } from "../contract/await-state.ts";
+import { bookedLabels, bookKeys, bookKeysIn, cloudSpecFault, instanceName } from "../contract/derivation.ts";
+import { asEffect, CloudFailure } from "../contract/failure.ts";
 import type { Clock } from "../http/clock.ts";
-import { applyLabels, clusterLabels, labelFault, labelKeys, patchFault } from "../labels.ts";
-import { pollUntil } from "../polling.ts";
-import type { Compute, Instance, InstanceId, InstanceSpec, InstanceState, LabelPatch, Labels, MachineSpec } from "../provider.ts";
+import { applyLabels, clusterLabels, labelFault, labelKeys, patchFault } from "../contract/labels.ts";
+import { pollUntil } from "../contract/polling.ts";
+import type {
+  Compute,
+  Instance,
+  InstanceId,
+  InstanceSpec,
+  InstanceState,
+  LabelPatch,
+  Labels,
+  MachineSpec,
+} from "../contract/provider.ts";
 import type { ActionWaiter } from "./actions.ts";
 import type { CreateServer, HetznerApi } from "./api.ts";
 import { classifyAction } from "./errors.ts";

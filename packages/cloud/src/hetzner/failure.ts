@@ -1,4 +1,4 @@
-import { CloudFailure, type Without } from "../failure.ts";
+import { CloudFailure, type Without } from "../contract/failure.ts";
 
 /** A failure of the Hetzner provider. */
 export const fault = (error: Without<"provider">): CloudFailure => new CloudFailure({ provider: "hetzner", ...error });

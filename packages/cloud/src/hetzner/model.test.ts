@@ -4,7 +4,7 @@ import { seconds } from "effect/Duration";
 import { make as redact } from "effect/Redacted";
 import { beforeAll, describe, expect, it } from "vitest";
 import type { HttpRequest } from "../http/transport.ts";
-import { clusterLabels } from "../labels.ts";
+import { clusterLabels } from "../contract/labels.ts";
 import { pagingNames } from "../testing/hetzner/fake.ts";
 import { hetznerModel } from "../testing/hetzner/model.ts";
 import { hetznerOperations } from "../testing/hetzner/operations.ts";

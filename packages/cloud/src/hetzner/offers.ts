@@ -1,7 +1,7 @@
 /** What preflight says of locations, server types and images: each by itself, with what is sold in its place. */
-import { nearestOffers, sizeText, type Offer } from "../nearest-offer.ts";
-import { distinct, passed, refused, warned, type JudgedMachine } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
+import { nearestOffers, sizeText, type Offer } from "../contract/nearest-offer.ts";
+import { distinct, passed, refused, warned, type JudgedMachine } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
 import { pricesOf, type Catalogue, type Image, type Location, type ServerType } from "./catalogue.ts";
 import { failedAs } from "./failure.ts";
 

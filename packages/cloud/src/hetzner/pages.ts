@@ -1,5 +1,5 @@
 /** Hetzner's lists, whole or not at all. */
-import { CloudFailure } from "../failure.ts";
+import { CloudFailure } from "../contract/failure.ts";
 import type { ApiCall, ApiClient } from "../http/api-client.ts";
 import { jsonReader } from "../http/json.ts";
 import { PageShape } from "./shapes.ts";

@@ -3,9 +3,9 @@
  * what Aether wants, written before it is done: interrupted anywhere, doing it again finishes it.
  */
 import { millis } from "effect/Duration";
-import { bookKeys } from "../derivation.ts";
-import { pollUntil } from "../polling.ts";
-import type { Labels, PowerAction } from "../provider.ts";
+import { bookKeys } from "../contract/derivation.ts";
+import { pollUntil } from "../contract/polling.ts";
+import type { Labels, PowerAction } from "../contract/provider.ts";
 import type { PowerCall } from "./api.ts";
 import type { ComputeParts } from "./compute.ts";
 import { fault } from "./failure.ts";

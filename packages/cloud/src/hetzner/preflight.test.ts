@@ -1,8 +1,8 @@
 import { runPromise } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { JudgedMachine } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
+import type { JudgedMachine } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
 import { fakeDefaults } from "../testing/hetzner/options.ts";
 import { makeHetznerWorld, networked, noFaults, type HetznerWorld } from "../testing/hetzner/world.ts";
 

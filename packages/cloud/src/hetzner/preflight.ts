@@ -1,6 +1,6 @@
 /** Could every server that a cluster may ask for be made with this token: asked without making one. */
-import { passed, refused, type JudgedMachine, type PreflightRequest } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
+import { passed, refused, type JudgedMachine, type PreflightRequest } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
 import type { HetznerApi } from "./api.ts";
 import { makeCatalogue } from "./catalogue.ts";
 import { failedAs } from "./failure.ts";

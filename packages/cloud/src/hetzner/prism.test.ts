@@ -4,7 +4,7 @@ import { runPromise } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { HttpRequest, HttpResponse } from "../http/transport.ts";
-import { clusterLabels } from "../labels.ts";
+import { clusterLabels } from "../contract/labels.ts";
 import { conformance } from "../testing/conformance.ts";
 import { FakeHetzner } from "../testing/hetzner/fake.ts";
 import { hetznerModel } from "../testing/hetzner/model.ts";

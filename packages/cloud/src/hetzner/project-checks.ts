@@ -1,6 +1,6 @@
 /** What preflight says of the things that a project must have already: networks, firewalls, placement group, SSH keys. */
-import { distinct, passed, refused, warned, type JudgedMachine } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
+import { distinct, passed, refused, warned, type JudgedMachine } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
 import type { Catalogue, Firewall, Location } from "./catalogue.ts";
 import { failedAs } from "./failure.ts";
 

@@ -1,7 +1,7 @@
 /** A server of Hetzner's as an instance of ours. */
-import { bookKeys, withoutBook } from "../derivation.ts";
-import { carries, clusterLabels, labelKeys } from "../labels.ts";
-import type { Instance, InstanceId, InstanceState } from "../provider.ts";
+import { bookKeys, withoutBook } from "../contract/derivation.ts";
+import { carries, clusterLabels, labelKeys } from "../contract/labels.ts";
+import type { Instance, InstanceId, InstanceState } from "../contract/provider.ts";
 import type { Server } from "./shapes.ts";
 
 /** A new server may show "off" before it starts for the first time. Only after this does off mean that it ended. */

@@ -1,9 +1,9 @@
 /** Judges hosts, and the connections between them, without changing any. */
 import { existsSync } from "node:fs";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
-import { CloudFailure } from "../failure.ts";
-import { passed, refused, warned } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
+import { CloudFailure } from "../contract/failure.ts";
+import { passed, refused, warned } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
 import { gatherFacts } from "./facts.ts";
 import { asAnswer, remedies } from "./failure.ts";
 import type { HostInstances } from "./instances.ts";

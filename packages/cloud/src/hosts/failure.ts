@@ -1,4 +1,4 @@
-import { CloudFailure, type Without } from "../failure.ts";
+import { CloudFailure, type Without } from "../contract/failure.ts";
 
 export const fault = (error: Without<"provider">): CloudFailure => new CloudFailure({ ...error, provider: "hosts" });
 

@@ -1,7 +1,7 @@
 /** This computer's record of what it has installed where. It also knows hosts that are off, dead, or without a login. */
 import { isSome } from "effect/Option";
 import * as Schema from "effect/Schema";
-import { agentRole, carries, labelKeys } from "../labels.ts";
+import { agentRole, carries, labelKeys } from "../contract/labels.ts";
 import { readIfThere, writeDurably } from "../local/durable-file.ts";
 import { fault } from "./failure.ts";
 

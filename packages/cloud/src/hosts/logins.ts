@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
-import type { CloudFailure } from "../failure.ts";
+import type { CloudFailure } from "../contract/failure.ts";
 import { fault } from "./failure.ts";
 import { lastWords, startProgram, type Ended, type Environment, type Program } from "./program.ts";
 

@@ -1,9 +1,9 @@
 /** Switches a host by its `power_command`, in the words of `ipmitool chassis power`. */
 import { millis } from "effect/Duration";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
-import { CloudFailure } from "../failure.ts";
+import { CloudFailure } from "../contract/failure.ts";
 import { systemClock } from "../http/clock.ts";
-import { pollUntil } from "../polling.ts";
+import { pollUntil } from "../contract/polling.ts";
 import { asAnswer, fault } from "./failure.ts";
 import type { Logins } from "./logins.ts";
 import { lastWords, startProgram, type Environment } from "./program.ts";

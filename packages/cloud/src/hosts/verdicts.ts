@@ -1,7 +1,7 @@
 /** From a host's facts to verdicts. Pure. A number that is not known passes no comparison. */
-import { labelKeys } from "../labels.ts";
-import { passed, refused, warned } from "../preflight.ts";
-import type { PreflightCheck } from "../provider.ts";
+import { labelKeys } from "../contract/labels.ts";
+import { passed, refused, warned } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
 import type { HostFacts } from "./facts.ts";
 import { nodeOf, type Installation } from "./installations.ts";
 import { plainLines } from "./program.ts";

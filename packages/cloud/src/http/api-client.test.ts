@@ -2,7 +2,7 @@ import { seconds } from "effect/Duration";
 import { make } from "effect/Redacted";
 import * as Schema from "effect/Schema";
 import { describe, expect, it } from "vitest";
-import { CloudFailure } from "../failure.ts";
+import { CloudFailure } from "../contract/failure.ts";
 import { seededRandom, VirtualClock } from "../testing/virtual-clock.ts";
 import { makeApiClient, type ApiCall } from "./api-client.ts";
 import { ignoreBody, jsonBody, jsonReader } from "./json.ts";

@@ -4,8 +4,8 @@
  */
 import { toMillis, type Duration } from "effect/Duration";
 import type { Redacted } from "effect/Redacted";
-import { CloudFailure, type Without } from "../failure.ts";
-import type { ProviderName } from "../provider.ts";
+import { CloudFailure, type Without } from "../contract/failure.ts";
+import type { ProviderName } from "../contract/provider.ts";
 import type { Clock, Random } from "./clock.ts";
 import { onSameOrigin } from "./endpoints.ts";
 import type { RateLimiter } from "./rate-limiter.ts";

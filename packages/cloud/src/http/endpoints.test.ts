@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { CloudFailure } from "../failure.ts";
+import { CloudFailure } from "../contract/failure.ts";
 import { baseFault, endpointsFrom, isMetadataHost, metadataFrom, onSameOrigin } from "./endpoints.ts";
 
 const vendor = (service: string): string => `https://${service}.vendor.example/v1`;

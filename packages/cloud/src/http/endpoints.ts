@@ -2,8 +2,8 @@
  * Where a provider's services are. `AETHER_<PROVIDER>_ENDPOINT`, and before it `AETHER_<PROVIDER>_<SERVICE>_ENDPOINT`, put
  * another address in place of the vendor's: a test's fake, a private gateway.
  */
-import { CloudFailure } from "../failure.ts";
-import type { ProviderName } from "../provider.ts";
+import { CloudFailure } from "../contract/failure.ts";
+import type { ProviderName } from "../contract/provider.ts";
 
 export interface Endpoints {
   /** The base of all of a service's URLs. A wrong override is a {@link CloudFailure} Invalid that names its variable. */

@@ -1,6 +1,6 @@
 import { make as redact, type Redacted } from "effect/Redacted";
 import { beforeEach, describe, expect, it } from "vitest";
-import { CloudFailure } from "../failure.ts";
+import { CloudFailure } from "../contract/failure.ts";
 import { VirtualClock } from "../testing/virtual-clock.ts";
 import { makeExpiring, type Expiring, type Fetched } from "./expiring.ts";
 import { tokenSigner } from "./token-signer.ts";

@@ -1,7 +1,7 @@
 import { seconds } from "effect/Duration";
 import { describe, expect, it } from "vitest";
-import { CloudFailure, type Without } from "../failure.ts";
-import type { CloudError } from "../provider.ts";
+import { CloudFailure, type Without } from "../contract/failure.ts";
+import type { CloudError } from "../contract/provider.ts";
 import { seededRandom, VirtualClock } from "../testing/virtual-clock.ts";
 import { defaultRetryPolicy, isRepeatable, retryAfterMs, withRetries } from "./retry.ts";
 

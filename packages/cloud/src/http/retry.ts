@@ -3,8 +3,8 @@
  * twice, and at nothing else; providers only classify.
  */
 import { toMillis } from "effect/Duration";
-import { CloudFailure } from "../failure.ts";
-import type { CloudError } from "../provider.ts";
+import { CloudFailure } from "../contract/failure.ts";
+import type { CloudError } from "../contract/provider.ts";
 import type { Clock, Random } from "./clock.ts";
 
 export interface RetryPolicy {

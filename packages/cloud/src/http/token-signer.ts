@@ -1,6 +1,6 @@
 /** Puts an access token on requests (RFC 6750) that is fetched when it is needed and replaced before it ends, or when it is refused. */
 import { value as reveal, type Redacted } from "effect/Redacted";
-import { CloudFailure } from "../failure.ts";
+import { CloudFailure } from "../contract/failure.ts";
 import type { Expiring } from "./expiring.ts";
 import type { Signer } from "./signer.ts";
 

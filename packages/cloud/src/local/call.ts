@@ -1,7 +1,7 @@
 /** The edge between the local provider's plain async code and effects. */
 import { tryPromise, type Effect } from "effect/Effect";
-import { CloudFailure } from "../failure.ts";
-import type { CloudError } from "../provider.ts";
+import { CloudFailure } from "../contract/failure.ts";
+import type { CloudError } from "../contract/provider.ts";
 import { errnoOf } from "./durable-file.ts";
 import { BadRecord } from "./registry.ts";
 

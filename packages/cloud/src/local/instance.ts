@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { mkdir, open, rename, rm, stat } from "node:fs/promises";
 import { isAbsolute, join, relative } from "node:path";
 import { millis } from "effect/Duration";
-import type { Instance, InstanceState, PowerAction } from "../provider.ts";
+import type { Instance, InstanceState, PowerAction } from "../contract/provider.ts";
 import { errnoOf, makeFolder, writeDurably } from "./durable-file.ts";
 import { fault } from "./failure.ts";
 import { logFatalSignal } from "./fatal-signal.ts";

@@ -1,7 +1,7 @@
 /** The local provider's memory: one small file for each instance, written before the act that it announces. */
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { Labels } from "../provider.ts";
+import type { Labels } from "../contract/provider.ts";
 import { errnoOf, readIfThere, syncFolder, writeDurably } from "./durable-file.ts";
 import type { ProcessId } from "./process-table.ts";
 

@@ -1,7 +1,7 @@
 import { flip, runPromise } from "effect/Effect";
 import { value as reveal } from "effect/Redacted";
 import { describe, expect, it } from "vitest";
-import type { SecretRef } from "../provider.ts";
+import type { SecretRef } from "../contract/provider.ts";
 import { envSecrets } from "./env-secrets.ts";
 
 const env = {

@@ -3,8 +3,8 @@
  * Two paths that become one variable are refused, for one of them would get the other's value.
  */
 import { make as redact } from "effect/Redacted";
-import { asEffect, CloudFailure } from "../failure.ts";
-import type { ProviderName, SecretRef, Secrets, SecretValue } from "../provider.ts";
+import { asEffect, CloudFailure } from "../contract/failure.ts";
+import type { ProviderName, SecretRef, Secrets, SecretValue } from "../contract/provider.ts";
 import { fieldOf, secretPathGrammar } from "./secret-field.ts";
 
 export const secretVariable = (path: string): string => `AETHER_SECRET_${path.toUpperCase().replaceAll(/[^A-Z0-9]/g, "_")}`;

@@ -3,9 +3,9 @@
  * others, and two paths that become one name are refused, for one of them would get the other's value.
  */
 import { make as redact, value as reveal } from "effect/Redacted";
-import { asEffect, CloudFailure, type Without } from "../failure.ts";
-import { inTurns } from "../in-turns.ts";
-import type { CloudError, ProviderName, SecretRef, Secrets, SecretValue } from "../provider.ts";
+import { asEffect, CloudFailure, type Without } from "../contract/failure.ts";
+import { inTurns } from "../contract/in-turns.ts";
+import type { CloudError, ProviderName, SecretRef, Secrets, SecretValue } from "../contract/provider.ts";
 import { fieldOf, secretPathGrammar } from "./secret-field.ts";
 
 export interface NamedVault {

@@ -4,9 +4,9 @@
  */
 import type { Vault } from "@aether/core/internal/secret-store/events";
 import { make as redact } from "effect/Redacted";
-import { CloudFailure, type Without } from "../failure.ts";
+import { CloudFailure, type Without } from "../contract/failure.ts";
 import { exchange, Pool } from "../http/outbound.ts";
-import type { ProviderName, Secrets, SecretValue } from "../provider.ts";
+import type { ProviderName, Secrets, SecretValue } from "../contract/provider.ts";
 import { namedSecrets } from "./named-secrets.ts";
 import { secretPathGrammar } from "./secret-field.ts";
 

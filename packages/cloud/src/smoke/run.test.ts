@@ -1,7 +1,7 @@
 /** What a smoke does when the vendor is not as it should be. */
 import type { CloudName } from "@aether/core/internal/config/cloud-settings";
 import { describe, expect, it } from "vitest";
-import type { CloudProvider } from "../provider.ts";
+import type { CloudProvider } from "../contract/provider.ts";
 import { makeAwsWorld } from "../testing/aws/world.ts";
 import { place as azurePlace } from "../testing/azure/fake.ts";
 import { makeAzureWorld } from "../testing/azure/world.ts";

@@ -4,10 +4,10 @@ import { flip, runPromise, type Effect } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { Clock } from "../http/clock.ts";
-import { clusterLabels, nodeLabels } from "../labels.ts";
-import { machineOf, zonesOf } from "../machine.ts";
-import { pollUntil } from "../polling.ts";
-import type { CloudError, CloudProvider, InstanceId, InstanceSpec, PowerAction } from "../provider.ts";
+import { clusterLabels, nodeLabels } from "../contract/labels.ts";
+import { machineOf, zonesOf } from "../contract/machine.ts";
+import { pollUntil } from "../contract/polling.ts";
+import type { CloudError, CloudProvider, InstanceId, InstanceSpec, PowerAction } from "../contract/provider.ts";
 import { sweepInstances } from "../sweep.ts";
 
 /** Always the same, so that the next smoke finds what a killed one left. Two at once in one account sweep each other's. */

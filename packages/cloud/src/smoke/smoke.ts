@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { cloudNames } from "@aether/core/internal/config/cloud-settings";
 import { toMillis } from "effect/Duration";
-import { CloudFailure } from "../failure.ts";
+import { CloudFailure } from "../contract/failure.ts";
 import { processSeams, providerOf } from "../provider-of.ts";
 import { smoke, smokeCluster, smokeWithin } from "./run.ts";
 import { smokeSettings } from "./settings.ts";

@@ -5,8 +5,8 @@
 import { millis, seconds } from "effect/Duration";
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { clusterLabels, nodeLabels } from "../labels.ts";
-import type { CloudError, CloudProvider, Instance, InstanceId, InstanceSpec } from "../provider.ts";
+import { clusterLabels, nodeLabels } from "../contract/labels.ts";
+import type { CloudError, CloudProvider, Instance, InstanceId, InstanceSpec } from "../contract/provider.ts";
 
 /** One fresh, empty place for one test. */
 export interface CloudWorld {

@@ -7,7 +7,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { runPromise } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import type { LocalOptions } from "../local.ts";
-import type { InstanceSpec } from "../provider.ts";
+import type { InstanceSpec } from "../contract/provider.ts";
 
 const [when, options, spec] = process.argv.slice(2);
 const realSpawn = childProcess.spawn;

@@ -6,8 +6,8 @@ import { seconds } from "effect/Duration";
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { make as redact, value as reveal } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { clusterLabels } from "../labels.ts";
-import type { CloudError, Instance, InstanceId, SecretRef } from "../provider.ts";
+import { clusterLabels } from "../contract/labels.ts";
+import type { CloudError, Instance, InstanceId, SecretRef } from "../contract/provider.ts";
 import type { CloudWorld } from "./conformance.ts";
 import { edgeKeyWords, edgePem, otherPem } from "./edge-pem.ts";
 

@@ -5,8 +5,8 @@
 import { seconds } from "effect/Duration";
 import { describe, expect, it } from "vitest";
 import type { HttpRequest } from "../http/transport.ts";
-import { clusterLabels } from "../labels.ts";
-import type { CloudProvider, InstanceSpec } from "../provider.ts";
+import { clusterLabels } from "../contract/labels.ts";
+import type { CloudProvider, InstanceSpec } from "../contract/provider.ts";
 import type { EdgePlace } from "./edge-conformance.ts";
 import { edgeKeyWords, edgePem } from "./edge-pem.ts";
 import { bringUp, faultsAt, run, untilDone } from "./fault-matrix.ts";

@@ -1,6 +1,6 @@
 /** Shapes and types that 0.1.0 exported and the providers no longer use. */
 import * as Schema from "effect/Schema";
-import type { MachineSpec } from "@aether/cloud/internal/provider";
+import type { MachineSpec } from "@aether/cloud/internal/contract/provider";
 
 const Named = Schema.Struct({ name: Schema.String });
 

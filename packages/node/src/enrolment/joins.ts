@@ -1,8 +1,8 @@
 /** What a provisioner of nodes says of each: the machine to ask the vendor for, and what the node gets once it stands. */
 import { withoutUnsetKeys } from "@aether/core/internal/config/backup-settings";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
-import { agentLabels, nodeLabels } from "@aether/cloud/internal/labels";
-import type { InstanceSpec, MachineSpec } from "@aether/cloud/internal/provider";
+import { agentLabels, nodeLabels } from "@aether/cloud/internal/contract/labels";
+import type { InstanceSpec, MachineSpec } from "@aether/cloud/internal/contract/provider";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import { makeToken } from "../agent/keys.ts";
 import { deriveCa, type ClusterCa } from "../identity/cluster-ca.ts";

@@ -1,5 +1,5 @@
 /** The power of a node's machine in a cloud. */
-import type { CloudError, Compute, Instance, InstanceId, PowerAction } from "@aether/cloud/internal/provider";
+import type { CloudError, Compute, Instance, InstanceId, PowerAction } from "@aether/cloud/internal/contract/provider";
 import { fences } from "@aether/core/internal/fence/state";
 import { windowMs } from "@aether/core/internal/fleet/plan";
 import { instances, type InstanceRow } from "@aether/core/internal/instance/state";

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { memberRegistryOf } from "@aether/cloud/internal/local/layout";
-import type { Secrets } from "@aether/cloud/internal/provider";
+import type { Secrets } from "@aether/cloud/internal/contract/provider";
 import { agents, isJudged } from "@aether/core/internal/agent/state";
 import { theCluster } from "@aether/core/internal/cluster/state";
 import type { NodeFile } from "@aether/core/internal/config/node-file";

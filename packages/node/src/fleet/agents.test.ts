@@ -1,7 +1,7 @@
 import { fail } from "effect/Effect";
 import { value as reveal } from "effect/Redacted";
 import { describe, expect, it } from "vitest";
-import type { CloudError } from "@aether/cloud/internal/provider";
+import type { CloudError } from "@aether/cloud/internal/contract/provider";
 import { parseToken } from "@aether/core/internal/agent-protocol/token";
 import { enrolledWithinMs, openIntentsMax, planNodes, runningWithinMs } from "@aether/core/internal/fleet/plan";
 import { conditionsOf } from "@aether/core/internal/instance-condition/state";

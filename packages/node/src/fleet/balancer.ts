@@ -1,6 +1,6 @@
 /** Keeps the members on duty, and no agents, behind the load balancer that `[cloud] load_balancer` names, and leaves its other targets alone. */
-import { clusterLabels } from "@aether/cloud/internal/labels";
-import type { InstanceId, LoadBalancers, ProviderName } from "@aether/cloud/internal/provider";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
+import type { InstanceId, LoadBalancers, ProviderName } from "@aether/cloud/internal/contract/provider";
 import { RecordTargets, WantTargets } from "@aether/core/internal/instance-condition/commands";
 import { conditionsOf, type Target, type Targets } from "@aether/core/internal/instance-condition/state";
 import { instances } from "@aether/core/internal/instance/state";

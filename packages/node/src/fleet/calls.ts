@@ -6,7 +6,7 @@ import { RecordGone, RecordInstance, RecordStopped, RefuseInstance } from "@aeth
 import { instances } from "@aether/core/internal/instance/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Command } from "@aether/core/internal/kernel/command";
-import type { CloudError, CloudProvider, Instance, InstanceId } from "@aether/cloud/internal/provider";
+import type { CloudError, CloudProvider, Instance, InstanceId } from "@aether/cloud/internal/contract/provider";
 import { result, runPromise, type Effect } from "effect/Effect";
 import { isSuccess } from "effect/Result";
 import type { Joins } from "../enrolment/joins.ts";

@@ -1,9 +1,9 @@
 /** Connects to the cluster's cloud, with the settings in the log and the secrets that enrolment left on this member's disk. */
 import { readFile } from "node:fs/promises";
-import { specDigest } from "@aether/cloud/internal/derivation";
-import { CloudFailure } from "@aether/cloud/internal/failure";
-import { machineOf, sizesOf, zonesOf } from "@aether/cloud/internal/machine";
-import type { CloudProvider } from "@aether/cloud/internal/provider";
+import { specDigest } from "@aether/cloud/internal/contract/derivation";
+import { CloudFailure } from "@aether/cloud/internal/contract/failure";
+import { machineOf, sizesOf, zonesOf } from "@aether/cloud/internal/contract/machine";
+import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import { paceOf, processSeams, providerOf } from "@aether/cloud/internal/provider-of";
 import { cloudSettingsOf, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";

@@ -1,6 +1,6 @@
 /** Keeps the machines of entrances behind the cloud's load balancers that they name, and leaves others' targets alone. */
-import { clusterLabels } from "@aether/cloud/internal/labels";
-import type { InstanceId } from "@aether/cloud/internal/provider";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
+import type { InstanceId } from "@aether/cloud/internal/contract/provider";
 import { agents, standingOf } from "@aether/core/internal/agent/state";
 import { balancers, RecordBalancer, WantBalancerTargets } from "@aether/core/internal/entrance/balancer";
 import { entrances } from "@aether/core/internal/entrance/state";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { specDigest } from "@aether/cloud/internal/derivation";
+import { specDigest } from "@aether/cloud/internal/contract/derivation";
 import { clusters } from "@aether/core/internal/cluster/state";
 import { instances } from "@aether/core/internal/instance/state";
 import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";

@@ -1,8 +1,8 @@
 import { make as redact } from "effect/Redacted";
-import { clusterLabels } from "@aether/cloud/internal/labels";
+import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { hetznerSpec, makeHetznerWorld } from "@aether/cloud/internal/testing/hetzner/world";
 import { run } from "@aether/cloud/internal/testing/fault-matrix";
-import type { Labels } from "@aether/cloud/internal/provider";
+import type { Labels } from "@aether/cloud/internal/contract/provider";
 import { conditionsOf } from "@aether/core/internal/instance-condition/state";
 import { describe, expect, it } from "vitest";
 import { makeJoins } from "../enrolment/joins.ts";

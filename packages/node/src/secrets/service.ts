@@ -1,5 +1,5 @@
 /** A member's sources of secrets: the cluster's own, then the outside store that is declared for the path. */
-import type { Secrets } from "@aether/cloud/internal/provider";
+import type { Secrets } from "@aether/cloud/internal/contract/provider";
 import { fieldOf } from "@aether/cloud/internal/secrets/secret-field";
 import { theCluster } from "@aether/core/internal/cluster/state";
 import type { SecretReference } from "@aether/core/internal/config/references";

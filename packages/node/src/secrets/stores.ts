@@ -1,5 +1,5 @@
 /** Reads from Vault and from the cloud's store, through the interface that they share. */
-import type { CloudError, Secrets, SecretValue } from "@aether/cloud/internal/provider";
+import type { CloudError, Secrets, SecretValue } from "@aether/cloud/internal/contract/provider";
 import { VaultClient, type FellowLogins } from "@aether/cloud/internal/secrets/vault";
 import { theCluster } from "@aether/core/internal/cluster/state";
 import type { SecretReference } from "@aether/core/internal/config/references";

@@ -2,7 +2,7 @@
  * A modelled cloud for the controller of instances. Requests are delayed, and during the faults they fail before or after they take effect.
  * A node joins only from a machine that the leader has enrolled. Every change of a machine is checked against the committed log.
  */
-import type { CloudError, Instance, InstanceId, InstanceSpec, InstanceState } from "@aether/cloud/internal/provider";
+import type { CloudError, Instance, InstanceId, InstanceSpec, InstanceState } from "@aether/cloud/internal/contract/provider";
 import { AdoptInstance } from "@aether/core/internal/instance/commands";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { secretHash } from "@aether/node/internal/agent/keys";

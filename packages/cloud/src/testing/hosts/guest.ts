@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { quoted } from "@aether/core/internal/text/shell-quote";
 import { systemClock } from "../../http/clock.ts";
-import { pollUntil } from "../../polling.ts";
+import { pollUntil } from "../../contract/polling.ts";
 import { labCache } from "./debian-root.ts";
 import type { HostsLab } from "./lab.ts";
 

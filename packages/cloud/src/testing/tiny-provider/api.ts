@@ -3,7 +3,7 @@ import { value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
 import type { ApiClient } from "../../http/api-client.ts";
 import { ignoreBody, jsonBody, jsonReader } from "../../http/json.ts";
-import type { LabelPatch, Labels } from "../../provider.ts";
+import type { LabelPatch, Labels } from "../../contract/provider.ts";
 import { fault } from "./failure.ts";
 
 const MachineShape = Schema.Struct({

@@ -1,12 +1,20 @@
 /** Instances in the tiny cloud. Nothing is remembered between calls: what is true is asked of the vendor each time. */
 import { millis, toMillis } from "effect/Duration";
-import { adoptionFault } from "../../adoption.ts";
-import { bookedLabels, bookKeys, bookKeysIn, cloudSpecFault, instanceName, withoutBook } from "../../derivation.ts";
-import { asEffect, CloudFailure } from "../../failure.ts";
+import { adoptionFault } from "../../contract/adoption.ts";
+import { bookedLabels, bookKeys, bookKeysIn, cloudSpecFault, instanceName, withoutBook } from "../../contract/derivation.ts";
+import { asEffect, CloudFailure } from "../../contract/failure.ts";
 import type { Clock } from "../../http/clock.ts";
-import { carries, clusterLabels, labelFault, labelKeys, patchFault } from "../../labels.ts";
-import { pollUntil } from "../../polling.ts";
-import type { Compute, Instance, InstanceId, InstanceSpec, InstanceState, LabelPatch, PowerAction } from "../../provider.ts";
+import { carries, clusterLabels, labelFault, labelKeys, patchFault } from "../../contract/labels.ts";
+import { pollUntil } from "../../contract/polling.ts";
+import type {
+  Compute,
+  Instance,
+  InstanceId,
+  InstanceSpec,
+  InstanceState,
+  LabelPatch,
+  PowerAction,
+} from "../../contract/provider.ts";
 import type { CreateMachine, Machine, PowerWord, TinyApi } from "./api.ts";
 import { failedAs, fault } from "./failure.ts";
 

@@ -1,5 +1,5 @@
-import { CloudFailure, type Without } from "../../failure.ts";
-import type { ProviderName } from "../../provider.ts";
+import { CloudFailure, type Without } from "../../contract/failure.ts";
+import type { ProviderName } from "../../contract/provider.ts";
 
 /** A real provider's name stands in `providerNames` of provider.ts. This one is for tests only. */
 export const tiny = "tiny" as ProviderName;

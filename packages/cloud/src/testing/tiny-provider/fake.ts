@@ -1,6 +1,6 @@
 /** The tiny cloud in memory: names are unique, things take time, pages are small, lists by label lag behind, rooms are finite. */
 import type { HttpRequest, HttpResponse } from "../../http/transport.ts";
-import { carries } from "../../labels.ts";
+import { carries } from "../../contract/labels.ts";
 import type { VendorFake } from "../http-fake.ts";
 import type { Machine } from "./api.ts";
 

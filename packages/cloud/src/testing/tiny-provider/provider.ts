@@ -1,12 +1,12 @@
 /** The tiny cloud as a place for machines: the smallest provider that keeps every rule. docs/providers/writing-a-provider.md reads it aloud. */
 import { map } from "effect/Effect";
 import type { Redacted } from "effect/Redacted";
-import { asEffect } from "../../failure.ts";
+import { asEffect } from "../../contract/failure.ts";
 import { makeApiClient } from "../../http/api-client.ts";
 import { endpointsFrom } from "../../http/endpoints.ts";
 import { bearer } from "../../http/signer.ts";
-import { clusterLabels, labelKeys } from "../../labels.ts";
-import type { CloudProvider, Instance, Peer } from "../../provider.ts";
+import { clusterLabels, labelKeys } from "../../contract/labels.ts";
+import type { CloudProvider, Instance, Peer } from "../../contract/provider.ts";
 import type { CloudSeams } from "../../provider-of.ts";
 import { makeTinyApi, type TinyApi } from "./api.ts";
 import { makeCompute } from "./compute.ts";

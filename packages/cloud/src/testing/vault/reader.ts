@@ -2,7 +2,7 @@ import { result, runPromise } from "effect/Effect";
 import { value as reveal } from "effect/Redacted";
 import { isSuccess } from "effect/Result";
 import { onTestFinished } from "vitest";
-import type { SecretRef } from "../../provider.ts";
+import type { SecretRef } from "../../contract/provider.ts";
 import { VaultClient, type VaultOptions } from "../../secrets/vault.ts";
 import type { VaultWorld } from "./fake.ts";
 

@@ -1,5 +1,5 @@
 /** A `FleetExecutor` for each leadership, behind the one object of 0.2.0. */
-import type { InstanceSpec } from "@aether/cloud/internal/provider";
+import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
 import type { Call, FleetSettings } from "../../core/fleet/plan.ts";
 import { FleetExecutor, type Cloud, type ExecutorParts } from "@aether/node/internal/fleet/executor";
 import type { ControllerContext, Reconciler } from "@aether/node/internal/runner/controller";

@@ -2,9 +2,9 @@
  * A cluster of three in a cloud's fake, its rows decided by the real rules, and leaders' executors over it: any of them may be deposed without
  * knowing it, killed between two requests, or cut off, as `steps` of a test say.
  */
-import { clusterLabels, labelKeys } from "@aether/cloud/internal/labels";
-import type { CloudProvider, Labels, MachineSpec } from "@aether/cloud/internal/provider";
-import { specDigest } from "@aether/cloud/internal/derivation";
+import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
+import type { CloudProvider, Labels, MachineSpec } from "@aether/cloud/internal/contract/provider";
+import { specDigest } from "@aether/cloud/internal/contract/derivation";
 import type { FaultPlan } from "@aether/cloud/internal/testing/http-fake";
 import type { VirtualClock } from "@aether/cloud/internal/testing/virtual-clock";
 import type { FleetSettings } from "@aether/core/internal/fleet/plan";

@@ -1,5 +1,5 @@
 /** Fakes of vendors as the fleet's tests see them, and what these tests do again and again. */
-import type { CloudProvider, Labels, MachineSpec } from "@aether/cloud/internal/provider";
+import type { CloudProvider, Labels, MachineSpec } from "@aether/cloud/internal/contract/provider";
 import { makeAwsWorld } from "@aether/cloud/internal/testing/aws/world";
 import { azureMachine, makeAzureWorld } from "@aether/cloud/internal/testing/azure/world";
 import { machine as gcpMachine, makeGcpWorld, zones as gcpZones } from "@aether/cloud/internal/testing/gcp/world";

@@ -10,7 +10,7 @@ import { Operator } from "@aether/cli/internal/testing/operator";
 import { makeLocalProvider } from "@aether/cloud/internal/local";
 import { awaitEnd, isAlive, signalProcess } from "@aether/cloud/internal/local/process-table";
 import type { InstanceRecord } from "@aether/cloud/internal/local/registry";
-import type { InstanceId } from "@aether/cloud/internal/provider";
+import type { InstanceId } from "@aether/cloud/internal/contract/provider";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { DeadmanProcess } from "@aether/node/internal/agent/deadman/deadman-process";
 import { sendSignal } from "@aether/node/internal/agent/runtime/processes";

@@ -5,10 +5,10 @@ import type { CloudSettings } from "@aether/core/internal/config/cloud-settings"
 import { parseClusterFile } from "@aether/core/internal/config/cluster-file";
 import { imageOf, machineOf, machinesOf, sizesOf, zonesOf } from "./machine.ts";
 import { CloudFailure } from "./failure.ts";
-import { processSeams, providerOf } from "./provider-of.ts";
+import { processSeams, providerOf } from "../provider-of.ts";
 
 function settingsOf(provider: string, change: (text: string) => string = (text) => text): CloudSettings {
-  const text = readFileSync(join(import.meta.dirname, "../../../fixtures/clusters", `${provider}.toml`), "utf8");
+  const text = readFileSync(join(import.meta.dirname, "../../../../fixtures/clusters", `${provider}.toml`), "utf8");
   const parsed = parseClusterFile(change(text), { env: {}, readSecret: () => "0123456789" });
   if ("errors" in parsed || parsed.ok.machines === null) throw new Error(JSON.stringify(parsed));
   return parsed.ok.machines;
